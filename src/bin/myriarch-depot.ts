@@ -31,7 +31,7 @@ async function main(): Promise<void> {
   await program.parseAsync();
 }
 
-/** Exit code 78: the file is wrong, and starting again does not help. */
+/** Exits with code 78 if the configuration file is invalid, because a restart would not help. */
 async function withConfig(command: Command, work: (settings: DepotSettings, command: Command) => Promise<void>) {
   const { config: file } = command.optsWithGlobals<{ config?: string }>();
   if (file === undefined) command.error("error: required option '--config <file>' not specified");

@@ -75,7 +75,7 @@ command
     await import("../demo/quickstart.ts");
   });
 
-/** For the commands that need `--config`. */
+/** Returns the value of `--config`, or exits with a usage error. Not every subcommand needs the option. */
 function configFile(): string {
   const { config } = command.opts<{ config?: string }>();
   return config ?? command.error("error: required option '--config <file>' not specified");

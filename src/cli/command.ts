@@ -17,7 +17,7 @@ export type Context = {
   api: (timeoutMs?: number) => Promise<Api>;
   io: Output;
   env: NodeJS.ProcessEnv;
-  /** Everything on standard input. */
+  /** Reads standard input to its end. */
   input: () => Promise<string>;
   /** Creates a revision validator. The caller closes it. */
   validator: () => Validator;
@@ -27,14 +27,14 @@ export type Context = {
   version: string;
   /** The command that runs this program, for use in hints. */
   self: string;
-  /** The events of that server until `signal` aborts. */
+  /** Streams the selected server's events until `signal` aborts. */
   follow: (signal: AbortSignal) => Promise<AsyncGenerator<StreamNews>>;
-  /** Columns of the terminal; undefined where nothing must be cut. */
+  /** The terminal's width in columns. Undefined if the output is not a terminal, so that nothing is truncated. */
   fit: Fit;
   format: () => OutputFormat;
-  /** Prints `value` as JSON or YAML when that was asked for, else `text`, which gets the columns of the terminal. */
+  /** Prints `value` if the output format is JSON or YAML. Otherwise prints the result of `text`. */
   show: (value: unknown, text: (fit: Fit) => string) => void;
-  /** As `show`, for a configuration or a script. Unless it goes to a terminal, its text stays exact. */
+  /** Like `show`, for a configuration or a script. The text is printed unchanged unless the output is a terminal. */
   showFile: (value: unknown, text: () => string) => void;
   exitCode: (code: number) => void;
   /** Where the token came from, for error messages. Undefined before the first request. */

@@ -1,6 +1,6 @@
 /**
- * Finds the server and token. Precedence, highest first: options, then `--context`, then MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, then
- * the current context, then what a quickstart left in its data folder.
+ * Finds the server and token. Precedence, highest first: options, `--context`, MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE,
+ * the current context, and `cli.json` in a quickstart's data folder.
  */
 import { join } from "node:path";
 import { z } from "zod";
@@ -24,7 +24,7 @@ export type Connection = { server: string; token: string; from: string; ca?: str
 
 const quickstart = z.object({ server: z.string(), tokenFile: z.string() });
 
-/** The connection to use. Fails with `UsageError` when nothing names a server or the token cannot be read. */
+/** Throws `UsageError` if no server is configured or the token cannot be read. */
 export async function findConnection(options: ConnectionOptions, env: NodeJS.ProcessEnv): Promise<Connection> {
   const isNamed = options.context !== undefined;
   const server = options.server ?? (isNamed ? undefined : env["MYRIARCH_SERVER"]);
@@ -40,7 +40,7 @@ export async function findConnection(options: ConnectionOptions, env: NodeJS.Pro
       "no server is configured. Pass --server URL and --token-file FILE, set MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, " +
         "create a context (myrctl config set-context), or run myrctl in the folder of a running quickstart.",
     );
-  // a token is sent only to the server that it belongs to
+  // Send a token only to the server that it belongs to.
   if (server !== undefined && checked(server) !== checked(base.server))
     throw new UsageError(
       `the token from ${base.from} is for ${base.server}, not for ${server}. Pass --token-file FILE.`,
@@ -57,7 +57,7 @@ type Base = StoredContext & { from: string };
 
 async function findBase(named: string | undefined, env: NodeJS.ProcessEnv): Promise<Base | undefined> {
   if (named !== undefined) return contextOf(await readContexts(env), named);
-  // a variable wins over the file of contexts
+  // MYRIARCH_DATA takes precedence over the contexts file.
   if (env["MYRIARCH_DATA"] !== undefined) return findQuickstart(env);
   const contexts = await readContexts(env);
   return contexts.current === undefined ? findQuickstart(env) : contextOf(contexts, contexts.current);
@@ -102,7 +102,7 @@ async function readToken(file: string): Promise<string> {
   return asToken(text, `the token file ${file}`);
 }
 
-/** The one token in a text, without the white space around it. Throws `UsageError`, never with the text. */
+/** Trims and validates a token. Throws a `UsageError` that never quotes the text, which may be a secret. */
 export function asToken(text: string, where: string): string {
   const token = text.trim();
   const problem = tokenProblem(token);

@@ -23,7 +23,7 @@ const setProd = () => run("set-context", "prod", "--server", "https://fleet.exam
 const setLab = () =>
   run("set-context", "lab", "--server", "http://lab:8080", "--token-file", join(folder, "lab.token"));
 
-describe("the file", () => {
+describe("the contexts file", () => {
   test("is readable only by its owner, and the first context becomes current", async () => {
     expect((await setProd()).out.replace(file, "FILE")).toMatchInlineSnapshot(`
       "Context prod saved to FILE. It is the current context.
@@ -85,7 +85,7 @@ describe("the file", () => {
     });
   });
 
-  test("changing one keeps the other, and one token replaces the other kind", async () => {
+  test("keeps other contexts when one changes, and a token file replaces a stored token", async () => {
     await setProd();
     await setLab();
     await run("set-context", "prod", "--token-file", join(folder, "lab.token"));
@@ -100,7 +100,7 @@ describe("the file", () => {
     [["set-context", "a b", "--server", "http://x"], "invalid context name"],
     [["set-context", "new", "--server", "http://x", "--token-stdin", "--token-file", "x"], "not both"],
     [["use-context", "prdo"], "context prdo not found"],
-  ])("%j: exit 2, and nothing is written", async (args, says) => {
+  ])("is not written by config %j, which exits with 2", async (args, says) => {
     const said = await run(...args);
     expect(said).toMatchObject({ code: 2, err: expect.stringContaining(says) });
     await expect(stat(file)).rejects.toThrow("ENOENT");
@@ -124,7 +124,7 @@ describe("precedence", () => {
     expect(await chosen({ context: "lab" }, variables)).toBe("http://lab:8080 -lab");
     expect(await chosen({ server: "http://opt", tokenFile: other, context: "lab" }, variables)).toBe("http://opt ther");
   });
-  test("a token goes to no other server than its own", async () => {
+  test("a context's token is never sent to another server", async () => {
     await setProd();
     await expect(chosen({ server: "http://evil" })).rejects.toThrow(/prod.*https:/);
     await expect(chosen({}, { MYRIARCH_SERVER: "http://evil" })).rejects.toThrow(/prod.*https:/);

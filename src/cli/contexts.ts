@@ -70,13 +70,13 @@ async function readDocument(file: string): Promise<Document | undefined> {
   if (text === undefined) return undefined;
   await refuseOpenFile(file);
   const document = parseDocument(text, { prettyErrors: false });
-  // the text of the error could quote a line, and a line may hold a token
+  // Report only the code: the parser's message could quote a line that contains a token.
   const [error] = document.errors;
   if (error !== undefined) throw new UsageError(`${file} is not valid YAML (${error.code}). Fix or delete the file.`);
   return document;
 }
 
-/** As ssh does with keys: a file with tokens that others may read is not used. */
+/** Refuses a file that other users can access, as ssh does for private keys. */
 async function refuseOpenFile(file: string): Promise<void> {
   if (process.platform === "win32") return;
   const { mode } = await stat(file);

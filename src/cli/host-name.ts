@@ -12,12 +12,15 @@ type Host = { main: Agent; isConnected: boolean };
 
 export const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** For commands that only read. Throws UsageError. */
+/**
+ * Resolves a host name or UID. It may choose between hosts of the same name, so destructive commands use `onlyUidOf`.
+ * Throws UsageError.
+ */
 export async function uidOf(context: Context, name: string): Promise<string> {
   return UID.test(name) ? name.toLowerCase() : currentAgent(context, name, await agentsNamed(context, name)).uid;
 }
 
-/** For destructive commands, which never choose between hosts. Throws UsageError. */
+/** Resolves a host name or UID for a destructive command. Throws UsageError unless exactly one host has the name. */
 export async function onlyUidOf(context: Context, name: string): Promise<string> {
   if (UID.test(name)) return name.toLowerCase();
   const hosts = hostsOf(await agentsNamed(context, name));
@@ -57,7 +60,7 @@ async function agentsNamed(context: Context, host: string): Promise<Agent[]> {
   return rows.filter(({ hostName }) => hostName.toLowerCase() === host.toLowerCase());
 }
 
-/** The one seen last comes first. */
+/** Groups agents into hosts, most recently seen first. */
 function hostsOf(agents: readonly Agent[]): Host[] {
   const recent = agents.toSorted((a, b) => Date.parse(b.lastSeenAt) - Date.parse(a.lastSeenAt));
   const groups = Map.groupBy(recent, ({ kind, link, uid }) =>

@@ -16,7 +16,7 @@ afterEach(() => rm(folder, { recursive: true, force: true }));
 
 const COMMANDS = [["validate"], ["diff", "a..b"], ["render", "--fleet", "x", "--diff", "y"]];
 test.each(COMMANDS)(
-  "Ctrl-C while %s waits for a silent server: git ends, the temporary clone is removed, exit 130",
+  "Ctrl-C while %s waits for a Git server stops git, removes the temporary clone and exits with 130",
   async (...command) => {
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");

@@ -1,4 +1,4 @@
-/** Limits the rows of a list, and says so if there are more. */
+/** Limits the rows of a list, and prints a note if there are more. */
 import { plural } from "../domain/plural.ts";
 import type { Context } from "./command.ts";
 

@@ -1,4 +1,7 @@
-/** What myrctl reads from its clone. The one-file myrctl replaces this module (scripts/packaging/myrctl). */
+/**
+ * The files that myrctl reads from its source checkout. The single-file build replaces this module
+ * (scripts/packaging/myrctl).
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,7 +11,7 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 export const ownVersion = (): string =>
   (JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { version: string }).version;
 
-/** Where a quickstart keeps its data, apart from the working directory. */
+/** Folders to search for a quickstart's data, in addition to the working directory. */
 export const QUICKSTART_FOLDERS: readonly string[] = [join(ROOT, ".myriarch")];
 
 /** The text of each file of examples/starter, by its relative path. */

@@ -51,6 +51,6 @@ test.each([
   [["rollouts", "wacth"], "Did you mean watch?"],
   [["pause", "demo/1", "--reson", "x"], "Did you mean --reason?"],
   [["pause"], "missing required argument 'rollout'"],
-])("%j: exit 2 with a suggestion", async (words, says) => {
+])("the wrong command line %j exits with 2 and prints a hint", async (words, says) => {
   expect(await myrctl(words, env)).toMatchObject({ code: 2, err: expect.stringContaining(says) });
 });

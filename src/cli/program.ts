@@ -145,7 +145,7 @@ const ADVICE: Readonly<Record<string, (from: string, problem: ApiProblem["proble
 };
 
 function explain(error: unknown, io: Output, servedBy: string | undefined): number {
-  // commander has written help or its own message already
+  // Commander has already printed the help or its own error.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
   if (error instanceof UsageError) {
     io.err(`myrctl: ${error.message}`);

@@ -8,7 +8,7 @@ test.each([
   ["ROLLOUT", ["rollouts"]],
   ["notif", ["notifications"]],
   ["xyz", []],
-])("%s: %j", (text, found) => {
+])("the typo %s gets the suggestions %j", (text, found) => {
   expect(nearest(text, KINDS)).toEqual(found);
 });
 test("formats a suggestion only if there is a match", () => {

@@ -1,7 +1,7 @@
 /** "Did you mean" suggestions for mistyped names. */
 import { editDistance } from "../domain/edit-distance.ts";
 
-/** The names that differ from `text` in at most a third of it, the nearest first; at most three. */
+/** Up to three names, nearest first, that start with `text` or differ from it in at most a third of its length. */
 export function nearest(text: string, names: Iterable<string>): string[] {
   const most = Math.max(1, Math.floor(text.length / 3));
   return Array.from(names, (name) => ({ name, far: editDistance(text.toLowerCase(), name.toLowerCase()) }))

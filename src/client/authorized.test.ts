@@ -71,7 +71,7 @@ test("a write sends the caller's Idempotency-Key, or a new one", async () => {
   expect(third).not.toBe(second);
 });
 
-test("a refusal is a problem with its code, and is never repeated", async () => {
+test("a refused request throws ApiProblem, and is never retried", async () => {
   const { seen, url } = await serve(json(PROBLEM, 409, "application/problem+json"));
   const refused = await pause(apiOf(url), "mine").catch((error: unknown) => error);
   expect(refused).toBeInstanceOf(ApiProblem);
@@ -80,9 +80,9 @@ test("a refusal is a problem with its code, and is never repeated", async () => 
 });
 
 test.each([
-  ["reading is asked again while a proxy has no server", 503, () => me, 4],
-  ["a change is not, even with a key: the server may be working on it", 503, () => pause, 1],
-])("%s", async (_, status, call, times) => {
+  ["a read is retried", 503, () => me, 4],
+  ["a write is not retried, because the server may be processing it", 503, () => pause, 1],
+])("after a 503, %s", async (_, status, call, times) => {
   const { seen, url } = await serve((request, response) => response.writeHead(status).end("<html>"));
   await expect(call()(apiOf(url))).rejects.toThrow(NoAnswer);
   expect(seen).toHaveLength(times);
@@ -132,27 +132,27 @@ test("a request that times out is not retried", async () => {
     message: expect.stringContaining("0.05 s") as string,
     cause: { name: "TimeoutError" },
   });
-  // On a busy machine the time can be over before the request arrives.
+  // On a busy machine, even the first request may time out before it arrives.
   expect([pauses, seen.slice(1)]).toEqual([[], []]);
 });
 
 test.each<[string, RequestListener, RegExp]>([
   ["a page of a proxy", (_, response) => response.end("<html>"), /not JSON/],
   ["an error of a proxy", (_, response) => response.writeHead(404).end("<html>"), /HTTP 404/],
-  ["JSON that is no problem", json({ error: "no" }, 400), /HTTP 400/],
+  ["a JSON error that is not a problem document", json({ error: "no" }, 400), /HTTP 400/],
 ])("%s is rejected as not an API response", async (_, listener, says) => {
   const { url } = await serve(listener);
   await expect(me(apiOf(url))).rejects.toThrow(says);
 });
 
-test("a redirect is not followed: the token goes to nobody else", async () => {
+test("a redirect is not followed, so the token reaches no other server", async () => {
   const other = await serve(json(ME));
   const { url } = await serve((_, response) => response.writeHead(302, { location: other.url }).end());
   await expect(me(apiOf(url))).rejects.toThrow(NoAnswer);
   expect(other.seen).toEqual([]);
 });
 
-test("no text of an error has the token", async () => {
+test("an error never contains the token", async () => {
   const { url } = await serve((request) => void request.socket.destroy());
   const error = await me(apiOf(url)).then(
     () => undefined,

@@ -11,17 +11,17 @@ export type Authorized = {
   token: string;
   /** Timeout of each attempt. Default: 30,000. */
   timeoutMs?: number;
-  /** Waits this long before the next try; tests pass one that does not. */
+  /** Sleeps between attempts. Tests replace it to avoid waiting. */
   pause?: (ms: number) => Promise<void>;
-  /** Default: the platform's. */
+  /** Default: the global `fetch`. */
   fetch?: typeof globalThis.fetch;
 };
 
 const TIMEOUT_MS = 30_000;
-/** Together about a second and a half: a server that restarts is often back by then. */
+/** The delays between attempts. They total about 1.5 s, which is often enough for a server to restart. */
 const PAUSES_MS = [200, 400, 800] as const;
 const KEY = "idempotency-key";
-/** Answers of a proxy without its server, or of a server without its database. */
+/** Statuses for which a read is retried: a proxy cannot reach the server, or the server cannot reach its database. */
 const AWAY = new Set([502, 503, 504]);
 
 /**

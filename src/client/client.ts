@@ -25,16 +25,16 @@ export type ErrorCode = Known<Problem["code"]>;
 export type ApiOptions = {
   /** Origin of the server; default: the page's own. */
   baseUrl?: string;
-  /** Default: the platform's. */
+  /** Default: the global `fetch`. */
   fetch?: (request: Request) => Promise<Response>;
   /** Default `follow`. */
   redirect?: NonNullable<RequestInit["redirect"]>;
 };
 
-/** Opens nothing: each call is one request. */
+/** The client needs no cleanup: each call is a separate request. */
 export const createApi = (options: ApiOptions = {}): Api => createFetchClient<paths>(options) as unknown as Api;
 
-/** The server refused: the problem says why, its code what to do about it. */
+/** An error response of the API. `problem.detail` explains it, and `code` identifies it for programs. */
 export class ApiProblem extends Error {
   override readonly name = "ApiProblem";
   readonly problem: Problem;
@@ -58,15 +58,15 @@ export class NoAnswer extends Error {
 type Answer<T> = { data?: T; error?: unknown; response: Response };
 
 /**
- * The answer's data. Rejects with `ApiProblem` when the server refused, with `NoAnswer` when nothing of this API came
- * back; an abort that the caller asked for stays an `AbortError`.
+ * Returns the response's data. Rejects with `ApiProblem` for an API error, and with `NoAnswer` if no API response
+ * arrived. If the caller aborts, the `AbortError` is passed on.
  */
 export async function answered<T>(call: Promise<Answer<T>>): Promise<T> {
   const { data, error, response } = await call.catch((cause: unknown) => {
     throw noAnswer(cause);
   });
   if (response.ok && data !== undefined) return data;
-  // 204, or a call whose answer has no body
+  // A successful response may have no body.
   if (response.ok && (response.status === 204 || response.headers.get("content-length") === "0")) return data as T;
   if (!response.ok && isProblem(error)) throw new ApiProblem(error, retryAfterOf(response));
   throw strange(response);
@@ -104,7 +104,7 @@ function retryAfterOf(response: Response): number | undefined {
   return text !== null && /^\d{1,6}$/.test(text) ? Number(text) : undefined;
 }
 
-/** Every row of a list, up to `max`; `read` asks for the page of a cursor. */
+/** Reads up to `max` rows of a paginated list. `read` fetches the page at a cursor. */
 export async function everyPage<T>(
   read: (cursor: string | undefined) => Promise<{ items: T[]; next: string | null }>,
   max: number,

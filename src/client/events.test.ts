@@ -16,7 +16,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** The first `count` of the sequence, or as many as it takes for `count` to hold; waits that it made. */
+/** Reads `count` events, or reads until the predicate `count` is true. Returns the events and the retry delays. */
 async function take(
   count: number | ((news: StreamNews[]) => boolean),
   server: string,
@@ -42,7 +42,7 @@ test("resumes from the last event after a server outage", async () => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     if (ids.length === 1) {
       response.write('event: ping\ndata: {"at":"2026-11-29T02:14:07Z"}\n\n');
-      // in two pieces, as a network cuts it
+      // Split the event into two chunks, as a network might.
       response.write(change("7-1", "rollout:demo/1").slice(0, 20));
       response.end(change("7-1", "rollout:demo/1").slice(20));
     } else response.write(change("7-2", "rollout:demo/2"));
@@ -57,7 +57,7 @@ test("resumes from the last event after a server outage", async () => {
   ]);
 });
 
-test("waits longer each time for a server that does not come back, and at most five seconds", async () => {
+test("backs off up to five seconds while the server stays down", async () => {
   const url = await serve((_, response) => response.writeHead(502).end("<html>"));
   const { news, waits } = await take(6, url);
   expect(waits).toEqual([500, 1_000, 2_000, 4_000, 5_000]);
@@ -72,12 +72,12 @@ test("a silent stream is treated as dead", async () => {
   expect(kinds(news).join()).toMatch(/^(away,)*live,(away,)+live$/);
 });
 
-test("reset says to read everything again", async () => {
+test("a reset event is passed on to the reader", async () => {
   const url = await serve((_, response) => void response.writeHead(200).write('event: reset\ndata: {"at":"x"}\n\n'));
   expect(kinds((await take(2, url)).news)).toEqual(["live", "reset"]);
 });
 
-test("a reader that is refused is told so, once", async () => {
+test("a 401 response throws ApiProblem instead of being retried", async () => {
   const problem = {
     type: "t",
     title: "t",

@@ -18,13 +18,13 @@ export type StreamNews =
 export type Follow = {
   server: string;
   token: string;
-  /** Ends the sequence. */
+  /** Aborting it ends the stream. */
   signal: AbortSignal;
-  /** Default: the platform's. */
+  /** Default: the global `fetch`. */
   fetch?: typeof globalThis.fetch;
-  /** Rejects when `signal` aborts; tests pass one that does not wait. */
+  /** Sleeps before a reconnect, and must end early when `signal` aborts. Tests replace it to avoid waiting. */
   pause?: (ms: number, signal: AbortSignal) => Promise<void>;
-  /** A stream that says nothing for so long is dead; the server pings every 15 s. */
+  /** A stream that is silent for this long counts as dead. The server pings every 15 s. */
   silenceMs?: number;
 };
 
@@ -61,7 +61,7 @@ export async function* followEvents(options: Follow): AsyncGenerator<StreamNews>
 
 type Resume = { lastId: string | undefined };
 
-/** One connection, to its end. */
+/** Opens one connection and yields its events until it ends. */
 async function* readOnce(options: Follow, resume: Resume): AsyncGenerator<StreamNews> {
   const { server, token, signal, fetch = globalThis.fetch, silenceMs = SILENCE_MS } = options;
   const silent = new AbortController();
@@ -104,7 +104,7 @@ async function refusal(response: Response): Promise<Error> {
 
 type Frame = { event: string; id: string | undefined; data: string };
 
-/** Frames of a stream as the standard has them: fields of one line, ended by an empty one. */
+/** Splits a Server-Sent Events stream into frames, which are separated by blank lines. */
 async function* frames(body: ReadableStream<Uint8Array>): AsyncGenerator<Frame> {
   const decoder = new TextDecoder();
   let rest = "";

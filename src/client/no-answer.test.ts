@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { whyNoAnswer } from "./no-answer.ts";
 
-/** As fetch throws it: the reason is its cause. */
+/** Builds an error as `fetch` throws it, with the real reason in `cause`. */
 const failed = (code: string, message = code): TypeError =>
   new TypeError("fetch failed", { cause: Object.assign(new Error(message), { code }) });
 const why = (error: unknown, url = "https://fleet.example.com/api") => whyNoAnswer(error, new URL(url), 30_000);
@@ -15,21 +15,24 @@ test.each([
   ["CERT_HAS_EXPIRED", "has expired"],
   ["ERR_TLS_CERT_ALTNAME_INVALID", "another host name"],
   ["ERR_SSL_WRONG_VERSION_NUMBER", "http://"],
-])("%s was not seen by a server, and says what to do", (code, says) => {
+])("%s means that the request reached no server, and the message gives advice", (code, says) => {
   const { text, isUnseen, isLate } = why(failed(code));
   expect(text).toContain(says);
   expect([isUnseen, isLate]).toEqual([true, false]);
 });
 
-test.each(["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"])("%s may have been seen", (code) => {
-  expect(why(failed(code, "other side closed"))).toEqual({
-    text: expect.stringMatching(/https:\/\/fleet\.example\.com.*other side closed/) as string,
-    isUnseen: false,
-    isLate: false,
-  });
-});
+test.each(["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"])(
+  "%s means that the request may have reached the server",
+  (code) => {
+    expect(why(failed(code, "other side closed"))).toEqual({
+      text: expect.stringMatching(/https:\/\/fleet\.example\.com.*other side closed/) as string,
+      isUnseen: false,
+      isLate: false,
+    });
+  },
+);
 
-test("of several addresses that refuse, the first counts", () => {
+test("an AggregateError for several addresses is classified by its first error", () => {
   const all = new AggregateError([Object.assign(new Error("connect"), { code: "ECONNREFUSED" })]);
   expect(why(new TypeError("fetch failed", { cause: all })).isUnseen).toBe(true);
 });

@@ -1,6 +1,6 @@
 /** Turns a network error into a message that says what to do. */
 
-/** `isUnseen`: the request cannot have reached a server. `isLate`: the time limit ended it. */
+/** `isUnseen`: the request cannot have reached a server. `isLate`: it timed out. */
 export type Why = { text: string; isUnseen: boolean; isLate: boolean };
 
 const NOT_TRUSTED = new Set([
@@ -40,7 +40,7 @@ export function whyNoAnswer(error: unknown, { origin, hostname, protocol }: URL,
   return { text: `request to ${origin} failed: ${message}`, isUnseen: false, isLate: false };
 }
 
-/** fetch says "fetch failed"; the reason is its cause, or the first of several. */
+/** Finds the root cause behind the generic "fetch failed". For an AggregateError, it uses the first error. */
 function rootOf(error: unknown): { code: string; message: string } {
   let at: unknown = error;
   for (let depth = 0; depth < 5; depth += 1) {

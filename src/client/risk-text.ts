@@ -37,7 +37,10 @@ export function hiddenTexts({ hidden }: Pick<Schemas["PlanPreview"], "hidden">):
   return texts.flatMap(([count, text]) => (count === 0 ? [] : text));
 }
 
-/** Ends a plan's summary, which would otherwise promise that these hosts stay as they are. */
+/**
+ * A suffix for a plan's summary, about hosts that leave or join the caller's fleets. Without it, the summary would
+ * imply that they do not change.
+ */
 export function unplannedText({ hidden }: Pick<Schemas["PlanPreview"], "hidden">): string {
   const moving = (hidden?.hosts ?? 0) + (hidden?.leaving ?? 0);
   return moving === 0 ? "" : `, not counting the rollouts of ${hostCount(moving)} that would leave or join your fleets`;

@@ -1,6 +1,6 @@
 /** Formats a quickstart failure for the user. */
 
-/** Mistakes in our code: only for these does a stack trace help. */
+/** Error types that indicate a bug. Only these are printed with a stack trace. */
 const BUGS = [TypeError, RangeError, ReferenceError, SyntaxError];
 
 /** The message with its causes, and what to do about a port that is taken. */

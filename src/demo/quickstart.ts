@@ -33,7 +33,7 @@ A demo host runs the real updater with a stand-in supervisor and a demo collecto
   --hosts N        Number of simulated hosts (default 60)
 `;
 const say = (line: string): void => console.log(line);
-/** Since this process began. */
+/** Seconds since this process started. */
 const seconds = (): number => performance.now() / 1000;
 
 const { values } = parseArgs({
@@ -104,9 +104,10 @@ async function onStage(
       log: say,
       simulated,
       postgresMajor: "any",
-      // The tour needs a new data folder, and asks for a sync after each push.
+      // The tour always has a new data folder, so it can use lean Temporal settings. It triggers each sync itself.
       ...(values.once && { temporalSettings: LEAN_TEMPORAL, pollInterval: "30s" }),
-      // The first rollout waits for the apply timeout twice, for the first configurations of the demo hosts.
+      // A short apply timeout, because the first rollout waits for it twice while the demo hosts get their first
+      // configurations.
       hosts: { simArgs: EXAMPLE_TRAFFIC, applyTimeout: "1s" },
       beforeServer: buildPages,
       step,

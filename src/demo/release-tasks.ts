@@ -1,6 +1,6 @@
 /**
- * Temporal learns of a dead worker from timeouts of 12 to 90 seconds. Whoever killed the worker knows at once, and can have
- * the same retries start now. Shorter timeouts would not do: on a busy machine they also fire for workers that are alive.
+ * Fails a killed worker's activities at once, so that their retries do not wait for Temporal's timeouts of 12 to 90
+ * seconds. Shorter timeouts are no option: on a busy machine they also fire for live workers.
  */
 import type { Client } from "@temporalio/client";
 import { msNumberToTs, optionalTsToMs } from "@temporalio/common/lib/time.js";
@@ -9,7 +9,7 @@ import { msNumberToTs, optionalTsToMs } from "@temporalio/common/lib/time.js";
 const STARTED = 2;
 /** gRPC status */
 const NOT_FOUND = 5;
-/** An activity that Temporal would not retry this soon is left alone, so that a missing timeout still shows. */
+/** Activities with a longer timeout, or none, are not failed, so that this shortcut does not hide a missing timeout. */
 const LONGEST_TIMEOUT_MS = 90_000;
 
 /** Fails the running activity attempts of the worker process `pid`, which must have exited. Returns how many there were. */
@@ -41,7 +41,7 @@ export async function releaseTasksOf(client: Client, pid: number): Promise<numbe
   };
   for await (const { workflowId } of client.workflow.list({ query: "ExecutionStatus = 'Running'" }))
     await release(workflowId).catch((error: { code?: number }) => {
-      // the workflow or the activity has ended meanwhile
+      // NOT_FOUND means that the workflow or activity has already ended.
       if (error.code !== NOT_FOUND) throw error;
     });
   return released;

@@ -8,7 +8,7 @@ import type { RolloutDetail, WaveRow } from "../../store/rollout/rollouts.ts";
 
 type Shown = z.output<typeof analysisCheck>;
 
-/** Empty if the wave has no checks, or has passed them on. */
+/** Empty for a catch-up, a skipped wave, or a wave without checks. */
 export function showAnalysis(wave: WaveRow, it: RolloutDetail): { analysis?: Shown[] } {
   if (it.kind === "catch_up" || wave.state === "skipped") return {};
   const checks = wave.analysis ?? checksOfWave(it.policy, it.waves, wave.k).map((check) => startCheck(check, 0));

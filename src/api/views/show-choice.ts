@@ -8,7 +8,7 @@ import type { DroppedChoice } from "../../store/fleet/choices.ts";
 type View = z.output<typeof schemas.versionChoice>;
 export type ChoiceFacts = { choices: Choices; dropped: ReadonlyMap<string, DroppedChoice> };
 
-/** A choice that Git does not allow counts for nothing, and is not shown as one. */
+/** `chosen` is null if Git does not allow the stored choice, because such a choice has no effect. */
 export function showChoice(name: string, fleet: Fleet | undefined, { choices, dropped }: ChoiceFacts): View {
   const frame = fleet?.spec.version?.choice;
   return {

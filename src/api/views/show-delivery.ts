@@ -41,7 +41,7 @@ export async function showFlowHistory(
   ]);
   // A short history is shown in more detail.
   const minutes = stepMinutes(Math.min(hours, (nowMs - (periods[0]?.atMs ?? 0)) / HOUR_MS));
-  // The minutes that are not settled yet are no gap.
+  // The latest minutes are still incomplete, so the chart must not show them as a gap.
   const untilMs = nowMs - 2 * SETTLED_AFTER_MS;
   const { timesMs, signals } = chartOf(periods, watched.get(fleet)?.streams ?? [], { minutes, untilMs });
   return {

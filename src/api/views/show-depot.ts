@@ -26,7 +26,7 @@ export const showDepot = (depot: DepotRow, stock: Stock | undefined): z.output<t
 function capacityOf(depot: DepotRow, stock: Stock | undefined): z.output<typeof schemas.depot>["capacity"] {
   const freeBytes = leastFree(depot);
   if (freeBytes === null || stock === undefined) return null;
-  // a node that drains gets nothing new
+  // A draining depot receives no new artifacts.
   const missingBytes = depot.state === "active" ? stock.missingBytes : 0;
   const freeAfterBytes = freeBytes - missingBytes;
   const mean = stock.releases === 0 ? 0 : stock.wantBytes / stock.releases;

@@ -4,7 +4,7 @@ import { retryAtOf, undecidedStatus, type FirstInstall } from "../../domain/firs
 import type { agent } from "../../domain/api-schemas/agent.ts";
 import type { AgentView } from "../../store/agent/agent-list.ts";
 
-/** Null: the agent is no updater, or its host has a collector. */
+/** Null unless the agent is the updater of a host that has no collector yet. */
 export function firstInstallOf(it: AgentView): FirstInstall | null {
   if (!it.lacksCollector) return null;
   const sinceMs = it.firstSeenAt.getTime();

@@ -1,4 +1,4 @@
-/** The state of the sync in short, as the server and the overview show it. */
+/** A summary of the Git sync, for the system and overview responses. */
 import type { z } from "zod";
 import type { system } from "../../domain/api-schemas/system.ts";
 import type { GitSummary } from "../../store/views/system.ts";

@@ -1,4 +1,4 @@
-/** The hosts that a fleet has lost, as the API shows them. Of the fleets that took them, it gives only the names. */
+/** The hosts that a fleet has lost, as the API shows them. The fleets that took them appear only by name. */
 import type { z } from "zod";
 import { LOSS_ADVICE, lossText, lostText } from "../../domain/explain/explain-loss.ts";
 import type { FleetLosses } from "../../domain/fleet/host-losses.ts";

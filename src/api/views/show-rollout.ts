@@ -43,7 +43,7 @@ export type TemporalLinks = { uiUrl?: string; namespace: string };
 type Summary = z.output<typeof schemas.rolloutSummary>;
 type Detail = z.output<typeof schemas.rolloutDetail>;
 
-/** `isChecking`: all offers wait for the restore check. */
+/** `isChecking` is true while the restore check delays all offers. */
 export function showSummary(it: RolloutSummary, links: TemporalLinks, isChecking: boolean): Summary {
   const workflowId = it.kind === "catch_up" ? WORKFLOW_IDS.catchUp(it.fleet) : WORKFLOW_IDS.rollout(it.fleet, it.n);
   return {
@@ -95,12 +95,12 @@ function showCheckWait(
 }
 
 function waitsFor({ state, next, holds }: RolloutSummary): Summary["waitsFor"] {
-  // Only a freeze without an end leaves a waiting rollout without a time.
+  // The next step has no time only during a freeze without an end, which a user must lift.
   if (state === "waiting_window" && next?.at === null) return "person";
   return (state === "paused" ? promotionWait(holds)?.waitsFor : undefined) ?? waitsForOf(state);
 }
 
-/** Null: the configuration names no Temporal UI. */
+/** Null if no Temporal UI is configured. */
 const temporalUrl = (workflowId: string, { uiUrl, namespace }: TemporalLinks): string | null =>
   uiUrl === undefined
     ? null
@@ -170,7 +170,9 @@ export async function showDetail(
   };
 }
 
-/** Clients read a running rollout every second, and this reads a row for each updated host. */
+/**
+ * A running rollout with more updated hosts omits `delivery`, which reads a row per host. Clients poll every second.
+ */
 const MAX_LIVE_HOSTS = 1_000;
 
 async function showDelivery(pool: Pool, it: RolloutDetail): Promise<Pick<Detail, "delivery">> {
@@ -297,14 +299,14 @@ async function expectedSizes(
   )
     ? previewWaves(rules, await readMembers(pool, it, now))
     : previewCounts(rules, counts);
-  // a wave that begins again after a retry has some of its targets already
+  // A wave that restarts after a retry already has some of its targets.
   for (const [at, { k }] of open.entries()) sizes.set(k, (sizes.get(k) ?? 0) + (taken[at] ?? 0));
   return sizes;
 }
 
 const sumOf = ({ counts }: WaveView): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
 
-/** A finished rollout has no next window. */
+/** Null if the rollout has finished, or an operator skipped its window. */
 async function readWindow(pool: Pool, it: RolloutDetail, now: Date): Promise<Detail["window"]> {
   if (isFinalState(it.state) || it.windowSkip !== null) return null;
   return showWindowTimes(showWindow(it.policy, await readMeasured(pool, it), now.getTime()));

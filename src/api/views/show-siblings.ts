@@ -1,4 +1,6 @@
-/** Adds to a rollback's preview or answer the fleets that it leaves alone. */
+/**
+ * Lists, for a rollback's preview or response, the other fleets of the same commit. The rollback does not change them.
+ */
 import type { FastifyRequest } from "fastify";
 import { isWithin } from "../../domain/fleet/fleet-patterns.ts";
 import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
@@ -8,7 +10,7 @@ import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { visibleFleets } from "../auth/authorize.ts";
 import { within } from "../http/timeout.ts";
 
-/** myrctl reads the preview before it sends the rollback. */
+/** Kept short: myrctl reads the preview first, so a slow query would delay the rollback. */
 const LIMIT_MS = 3_000;
 
 /** Never fails, because a rollback that took effect must not look as if it had not. */

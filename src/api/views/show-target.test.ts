@@ -70,13 +70,13 @@ const OFFER = {
   closeReason: null,
 } as const;
 
-test.each(PHASES)("%s fits the schema, with offers and sentence", (phase) => {
+test.each(PHASES)("a target in phase %s matches the schema, and has offers and an explanation", (phase) => {
   const shown = showTargetDetail(row(attempt("failed"), attempt(phase, { attempt: 2 })), [OFFER], ROLLOUT, NOW);
   expect(targetDetail.parse(shown)).toEqual(shown);
   expect(shown).toMatchObject({ phase, why: expect.stringMatching(/\S/), offers: [{ sentAt: null }] });
 });
 
-test("a deleted agent and a newer server's failure class also fit the schema", () => {
+test("a target with a deleted agent and an unknown failure class matches the schema", () => {
   const gone = { ...row(attempt("failed", { failureClass: "of_tomorrow", error: "new" })), lastSeenAt: null };
   const shown = showTargetDetail(gone, [], ROLLOUT, NOW);
   expect(targetDetail.parse(shown)).toEqual(shown);
@@ -101,7 +101,7 @@ test.each([
   ["failed", { failureClass: "timeout" }, true],
   ["failed", { failureClass: "configuration" }, false],
   ["succeeded", {}, false],
-] as const)("a revoked host's target names the cause: %s %j", (phase, over, needsEnrollment) => {
+] as const)("a revoked host's target names the cause, in phase %s with %j", (phase, over, needsEnrollment) => {
   const access = { refusal: "host_revoked", token: "edge" } as const;
   const { why, todo } = showTargetDetail({ ...row(attempt(phase, over)), connected: false, access }, [], ROLLOUT, NOW);
   expect(why).toContain("its credential was revoked");

@@ -1,4 +1,4 @@
-/** One target as the API shows it: phase, since when, what it waits for or why it ended so, and all its attempts. */
+/** One target as the API shows it: its phase, what it waits for or why it ended, and all its attempts. */
 import type { z } from "zod";
 import { isFailureClass } from "../../domain/brand.ts";
 import type { attempt, target, targetDetail } from "../../domain/api-schemas/rollout.ts";
@@ -39,7 +39,7 @@ export const readExplainedRollout = async (db: Db, it: RolloutDetail, now: Date)
 
 type ShownTarget = TargetView & { admission?: Admission | undefined };
 
-/** Adds the engine's own answer to why each host has no offer yet. */
+/** Adds the rollout engine's admission decision to each pending or offered target. It explains why the host waits. */
 export async function withAdmissions(
   db: Db,
   rollout: RolloutRow,
@@ -51,7 +51,7 @@ export async function withAdmissions(
   return targets.map((it) => ({ ...it, admission: admissions.get(it.host) }));
 }
 
-/** The target in sentences. Its last attempt is the current one. */
+/** Explains the target's latest attempt in sentences for users. */
 export function explainRow(it: ShownTarget, rollout: ExplainRollout, now: Date): Explained {
   const current = currentOf(it);
   const stepBack = current.offeredAt === null ? null : (current.stepBack ?? null);

@@ -6,7 +6,10 @@ import type { RolloutSummary } from "../../store/rollout/rollouts.ts";
 
 type Shown = { unresolvedReferences?: UnresolvedReference[] };
 
-/** The list reads every target, and open pages poll. For a large rollout, it is reused for a millisecond per target. */
+/**
+ * Above this many targets, the result is cached for one millisecond per target. The query reads every target, and the
+ * web UI polls.
+ */
 const LARGE = 1_000;
 const reused = new Map<string, Promise<Shown>>();
 

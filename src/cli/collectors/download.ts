@@ -7,7 +7,7 @@ const MAX_REDIRECTS = 5;
 
 type Caller = { env: NodeJS.ProcessEnv; signal: AbortSignal };
 
-/** Fails beyond `maxBytes`, and when the source stalls. */
+/** Throws if the file is larger than `maxBytes`, or if the download stalls. */
 export async function* download(url: string, maxBytes: number, { env, signal }: Caller): AsyncGenerator<Uint8Array> {
   const stalled = new AbortController();
   const timer = setTimeout(() => stalled.abort(), CONTRACT_DEFAULTS.idleTimeoutMs);

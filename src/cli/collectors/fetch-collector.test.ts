@@ -25,7 +25,7 @@ async function setUp() {
   return { folder, mirror, archive, get };
 }
 
-test("the cache needs no network, is repaired when damaged, and does not serve another signer", async () => {
+test("a cached collector needs no network, is replaced if damaged, and is not reused for another signer", async () => {
   const { mirror, get } = await setUp();
   const [binary] = await Promise.all([get(), get()]);
   mirror.requests.length = 0;
@@ -37,7 +37,7 @@ test("the cache needs no network, is repaired when damaged, and does not serve a
   );
 });
 
-test("a changed archive, another version's archive and an unsigned one leave no file", async () => {
+test("a tampered, wrong-version or unsigned archive is rejected and leaves no file in the cache", async () => {
   const { mirror, archive, get } = await setUp();
   const older = await mirror.publish("0.160.0", await archiveOf("older"));
   await copyFile(older, archive);

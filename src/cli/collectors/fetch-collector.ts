@@ -52,7 +52,7 @@ export async function fetchCollector(
   if (problem !== undefined) throw new UsageError(`--source-url ${problem}`);
   const signer = await signerOf(options);
   const cache = options.cacheDir ?? join(env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "myrctl");
-  // A binary that one signer vouched for must not be found under another.
+  // The cache key includes the signer, so that a binary verified for one signer is not reused for another.
   const key = createHash("sha256").update(JSON.stringify(signer)).digest("hex").slice(0, 16);
   const folder = resolve(cache, [distribution, version, ref.os, ref.arch, key].join("_"));
   const binary = join(folder, ref.os === "windows" ? `${distribution}.exe` : distribution);
@@ -66,7 +66,7 @@ export async function fetchCollector(
 
 const TOO_OLD = `. Upstream publishes this signature file only from ${FIRST_SIGNED} on, so older releases cannot be verified`;
 
-/** Another signer can have signed any version. */
+/** True if the signature file is missing because upstream did not publish one yet. Never true for a custom signer. */
 const predatesBundles = (version: string, { publicKey, identityRegexp }: FetchOptions, { message }: Error): boolean =>
   (publicKey ?? identityRegexp) === undefined &&
   compareVersions(version, FIRST_SIGNED) < 0 &&

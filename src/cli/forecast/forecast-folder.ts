@@ -41,7 +41,7 @@ export async function forecastFolder(
   const base = await readBase(folder, options, plan?.baseCommit, context, signal);
   const before = await requireValid(base, context, running);
   if (before === undefined) return 1;
-  // The server's effects are those against its own commit, and its rates hold for any.
+  // The server's effects are valid only against its applied commit. Its rates are valid for any base.
   const isSameBase = plan?.baseCommit === base.git?.commit;
   const live = new Map(
     [...(plan ? liveFleets(plan) : [])].map(([name, it]) => [name, isSameBase ? it : { rates: it.rates }]),
@@ -71,7 +71,7 @@ export async function forecastFolder(
   return written !== undefined && written.refused.length > 0 ? 1 : 0;
 }
 
-/** The command needs no server, so a missing one is no error. */
+/** The server's plan, or undefined if it is not available. The forecast also works without a server. */
 async function askServer(revision: ReadRevision, context: Context): Promise<PlanPreview | undefined> {
   try {
     const api = await context.api(PREVIEW_TIMEOUT_MS);

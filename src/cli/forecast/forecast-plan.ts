@@ -1,4 +1,4 @@
-/** The forecast as a part of `myrctl plan`. Whatever keeps the samples from running becomes a note, not an error. */
+/** The forecast as a part of `myrctl plan`. If the samples cannot run, the plan gets a note instead of failing. */
 import { join } from "node:path";
 import type { SampleFile } from "../../domain/forecast/plan-runs.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
@@ -56,7 +56,7 @@ async function compare(
   }
 }
 
-/** Git's own message has paths of this machine, which do not belong in a comment. */
+/** Replaces Git's error message, whose local paths do not belong in a pull request comment. */
 const explain =
   (message: string) =>
   (error: unknown): never => {

@@ -2,7 +2,7 @@
 import type { FleetForecast } from "../../domain/forecast/report.ts";
 import { visible } from "../output/terminal.ts";
 
-/** Claims no more than was looked at. */
+/** Reports "no change" only if a sample was actually compared. */
 export const effectLines = ({ effects, notes }: FleetForecast): string[] =>
   effects.length === 0 && notes.some(({ code }) => code === "sample")
     ? ["the sample shows no change in the data"]

@@ -1,13 +1,13 @@
-/** What a plan says about the real hosts of each fleet. */
+/** The effects and traffic rates that a plan reports for each fleet's real hosts. */
 import type { Finding } from "../../domain/forecast/findings.ts";
 import type { FleetForecast, LiveRate } from "../../domain/forecast/report.ts";
 import { plural } from "../../domain/plural.ts";
 import type { PlanPreview } from "../plan/plan-text.ts";
 
-/** `effects` replace those for the sample agents. */
+/** If `effects` is set, it replaces the effects computed from the sample agents. */
 export type LiveFleet = { effects?: Finding[]; rates: readonly LiveRate[] };
 
-/** Only the fleets in which a host's configuration changes. */
+/** Includes only the fleets in which a host's configuration changes. */
 export const liveFleets = ({ fleets }: PlanPreview): Map<string, LiveFleet> =>
   new Map(
     fleets

@@ -4,7 +4,7 @@ import type { Context } from "../command.ts";
 import { CannotRun, GIT_TIMEOUT_MS, openSource, type ReadRevision } from "../repo/revision.ts";
 import type { ForecastOptions } from "./options.ts";
 
-/** `applied`: the server's commit. Throws CannotRun. */
+/** `applied` is the commit that the server has applied, if known. Throws CannotRun. */
 export async function readBase(
   folder: string,
   options: ForecastOptions,

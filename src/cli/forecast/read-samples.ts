@@ -11,7 +11,7 @@ import { readFeeds, type TestFile } from "../pipeline-test/test-files.ts";
 import { CannotRun } from "../repo/revision.ts";
 import { UsageError } from "../usage-error.ts";
 
-/** Every release skips what is below `samples/`, except `samples/agents`. */
+/** Safe for data files: the validator of every Myriarch release ignores `samples/`, except `samples/agents`. */
 export const DATA_FOLDER = "samples/data";
 
 type Named = { path: string; name: string; receiver?: string };
@@ -27,7 +27,10 @@ export const readGivenSamples = (given: readonly string[]): Promise<SampleFile[]
     throw error instanceof CannotRun ? new UsageError(error.message) : error;
   });
 
-/** `FLEET.jsonl`, and `FLEET/RECEIVER.jsonl`, in which a slash in the receiver's ID makes a folder. Throws CannotRun. */
+/**
+ * Reads `FLEET.jsonl` and `FLEET/RECEIVER.jsonl` in `samples/data`. A slash in the receiver's ID is a subfolder. Throws
+ * CannotRun.
+ */
 export async function readStoredSamples(root: string, fleet: string): Promise<SampleFile[]> {
   const folder = join(root, DATA_FOLDER);
   const below = await readdir(join(folder, fleet), { recursive: true }).catch((): string[] => []);
@@ -65,7 +68,7 @@ async function readAll(files: readonly Named[]): Promise<SampleFile[]> {
   return samples;
 }
 
-/** A broken test is left to `myrctl test` to report. */
+/** Skips broken tests, because `myrctl test` reports them. */
 export async function readTestInputs(files: readonly TestFile[], fleet: string): Promise<TestInput[]> {
   const inputs: TestInput[] = [];
   for (const file of files.filter(({ errors }) => errors.length === 0))

@@ -44,11 +44,11 @@ type Running = Job & { tests: TestFile[]; choose: () => Promise<ChooseCollector>
 
 /** The code of the note on a configuration that could not be run. */
 export const NOT_RUN = "not_run";
-/** The codes of the lines that `--write` outdates. */
+/** The codes of the findings that are hidden after `--write`, because it makes them obsolete. */
 export const [DECLARED, UNDECLARED] = ["declared", "undeclared"];
 const TIMEOUT_SECONDS = 300;
 
-/** Only the fleets about which there is something to say. */
+/** Omits fleets that have neither effects nor notes. */
 export async function runForecast(job: Job): Promise<FleetForecast[]> {
   const { verdicts, options, context, signal } = job;
   setMaxListeners(0, signal);
@@ -164,7 +164,10 @@ function sampleNote({ files, tests }: Samples): Finding {
   return { code: "sample", message: `Sample: ${files.length + tests.length > 0 ? own : builtIn}.` };
 }
 
-/** The gate lets that much pass, so reviewers must see it, whoever wrote it and whether or not this job has the sample. */
+/**
+ * The forecasts that the fleet's policy declares for this configuration. The data flow gate tolerates these changes, so
+ * reviewers must see them even if this job has no sample.
+ */
 const declaredFor = (verdict: Verdict, fleet: Fleet, key: string): Finding[] =>
   (policyOf(verdict, fleet).spec.dataFlow?.expected ?? []).flatMap(({ fleet: name, exporter, signal, forecast }) => {
     if (name !== fleet.name || forecast?.configuration !== key) return [];

@@ -13,7 +13,7 @@ import { renderFleet, sha256 } from "../repo/configurations.ts";
 
 export type ConfigPair = { agents: string[]; configs: Pair<PlainMap>; releases: Pair<Release> };
 
-/** For a fleet that matches no sample agent. */
+/** The stand-in host for a fleet that matches no sample agent. */
 const ANY_HOST: FleetAgent = {
   uid: "sample-host",
   hostName: "sample-host",
@@ -26,7 +26,7 @@ const ANY_HOST: FleetAgent = {
   attributes: { "host.name": "sample-host", "os.type": "linux", "host.arch": "amd64" },
 };
 
-/** Both sides use the newer revision's sample agents. Empty if the fleet renders for none on both sides. */
+/** Both sides use the newer revision's sample agents. Empty if no agent's configuration renders in both revisions. */
 export function configPairs(verdicts: Pair<Verdict>, fleet: Pair<Fleet>): ConfigPair[] {
   const { objects, samples } = verdicts.after;
   const matching = new Set(renderFleet(objects, fleet.after, samples).configurations.map(({ sample }) => sample));

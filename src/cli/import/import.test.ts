@@ -42,7 +42,7 @@ describe("a blueprint renders equal to its original", () => {
     ["a: &one {b: 1, c: 2}", "d: {<<: *one, c: 3}"],
     ["a: &one {b: 1, c: 2}", "d: {<<: [*one, {b: 5, e: 6}], c: 3}", "token: abc"],
     ["a: ${env:A:-x} $$1", "200: !!str 1"],
-  ])("%s", (...settings) => {
+  ])("with the setting %s", (...settings) => {
     expect(problemsOf(planOf(config(...settings)))).toEqual([]);
   });
 
@@ -59,7 +59,7 @@ describe("a blueprint renders equal to its original", () => {
     expect(problemsOf(plan)).toEqual([]);
   });
 
-  it("the proof finds a changed value, a changed type and a lost bare key", () => {
+  it("the equality check detects a changed value, a changed type and a lost key without a value", () => {
     const plan = planOf(config("a: 1", "b: 2"));
     const change = (text: string): string =>
       text.replace("a: 1", "a: 3").replace("b: 2", "b: '2'").replace("grpc:", "{}");
@@ -114,7 +114,7 @@ describe("secrets", () => {
     "regex: token=.+",
     "actions: [{key: token, action: update, value: hidden}]",
     `statements: ['replace_pattern(body, "password=[^ ]+", "password=***")']`,
-  ])("%s is no secret", (setting) => {
+  ])("%s is not treated as a secret", (setting) => {
     expect(planOf(config(setting)).secrets).toEqual([]);
   });
 });
@@ -167,7 +167,7 @@ describe("myrctl import", { timeout: 120_000 }, () => {
     expect(await readFile(join(repo, "blueprints/kept.yaml"), "utf8")).toContain("PLANTED");
   });
 
-  it("names files of one name after their folders, reads UTF-16, and writes nothing in a dry run", async () => {
+  it("prefixes equal file names with their folders, reads UTF-16, and writes nothing in a dry run", async () => {
     const windows = Buffer.from(`\uFEFF${config("a: 2").replaceAll("\n", "\r\n")}`, "utf16le");
     const { out } = await run({ "web/config.yaml": config("a: 1"), "db/config.yaml": windows }, "--dry-run", "--json");
     const report = JSON.parse(out) as ImportReport;
@@ -204,7 +204,7 @@ describe("myrctl import", { timeout: 120_000 }, () => {
     expect(await readdir(join(repo, "fleets"))).toEqual(["linux.yaml"]);
   });
 
-  it("imports a file that lies in the repository, and says to move it", async () => {
+  it("imports a file from inside the repository, and reports that it must be moved", async () => {
     const { out } = await run({ "repo/collector.yaml": config("a: 1") }, "--json");
     expect(JSON.parse(out)).toMatchObject({ written: true, originalsInFolder: ["collector.yaml"] });
   });

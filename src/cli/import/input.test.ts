@@ -61,7 +61,7 @@ test.each([
   ['[1.5, 1, "1.0", "${yaml:1.0}", {a: {sampling_percentage: 10.0}}]', []],
   ["{grpc:}", ["colon_in_key"]],
   [`'{"a":{"b":1}} {{' # {{ a }}\u00a0`, []],
-])("warnings for %s", async (value, codes) => {
+])("reports the expected warnings for the value %s", async (value, codes) => {
   const { out, paths } = await importTexts([configWith(value)], "--json");
   expect((JSON.parse(out) as ImportReport).warnings).toMatchObject(
     codes.map((code) => ({ code, source: `${paths[0]}:6` })),

@@ -98,7 +98,7 @@ test.each(FORMS)("reports the line of an undefined receiver in %s", async (_, va
   expect(err).toContain(`stdin:${input.slice(0, listStart).split("\n").length}: `);
 });
 
-test("reads a resource as Kubernetes does: outside anchors and YAML 1.1 booleans", async () => {
+test("reads a resource as Kubernetes does, with anchors from outside the configuration and YAML 1.1 booleans", async () => {
   const input = yaml(resource(parse(CONFIG)))
     .replace("name: gateway", "name: &name gateway")
     .replace('"0644"', "*name")
@@ -147,7 +147,7 @@ test.each([
   expect(fleet.spec.version).toEqual(version);
 });
 
-test("names several configurations apart, and selects one with --only", async () => {
+test("gives several configurations distinct names, and selects one with --only", async () => {
   const input = yaml(
     configMap({ namespace: "a" }),
     configMap({ namespace: "b" }),
@@ -214,7 +214,7 @@ test.each([
   ["/var/log/pods/*/otel/*.log", [OWN_LOGS]],
   ["/var/log/pods/otel_gateway-*_*/*/*.log", [OWN_LOGS]],
   ["/var/log/pods/kube-system_*/*/*.log", []],
-])("an agent that excludes %s also gets %j", async (exclude, added) => {
+])("a node agent that excludes %s gets the additional excludes %j", async (exclude, added) => {
   const { additions = [], leftOut } = await imported(nodeAgent(exclude));
   expect(additions).toEqual(added.map((value) => ({ fleet: "gateway", path: "receivers.file_log.exclude", value })));
   expect(await rendered()).toMatchObject({ receivers: { file_log: { exclude: [exclude, ...added] } } });

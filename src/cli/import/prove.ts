@@ -27,7 +27,10 @@ export function placeInSource({ files }: ImportPlan, { file, path }: Pick<Issue,
   return place === undefined ? planned.source : `${place.source}:${place.line}`;
 }
 
-/** Why the plan must not be written; empty if it is proven. `verdict` covers the repository with the plan's files. */
+/**
+ * Returns the reasons not to write the plan, if any. `verdict` is the validation result of the repository with the
+ * plan's files added.
+ */
 export function disprove(plan: ImportPlan, verdict: Verdict, added: readonly Issue[]): string[] {
   const errors = added.filter(isBlocking).map((issue) => {
     const { file, message, hint, code } = issue;

@@ -1,4 +1,7 @@
-/** Runs an import: reads the sources, plans the files, proves them, and only then writes. */
+/**
+ * Runs an import: reads the sources, plans the files, checks that they are valid and render equal, and only then
+ * writes.
+ */
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
@@ -31,7 +34,10 @@ export type ImportFlags = {
 
 const REFUSED = 1;
 
-/** A signal handler would wait for the parser. Before the first write there is nothing to clean up, so none is set. */
+/**
+ * Sets no signal handler, because a handler would delay Ctrl-C until parsing ends. Nothing needs cleanup before the
+ * first write.
+ */
 const withoutHandlers: typeof interruptible = (work) => work(new AbortController().signal);
 
 export async function runImport(files: readonly string[], flags: ImportFlags, context: Context): Promise<void> {
@@ -64,7 +70,7 @@ async function importSources(read: Sources, flags: ImportFlags, { validator }: R
   const keepSecrets = flags.keepSecrets === true;
   const existing = existsSync(into) ? await readFolder(into, DEFAULT_LIMITS) : [];
   const before = await validator.validate(existing, DEFAULT_LIMITS);
-  // A host that a user labels for an imported fleet must not stay in another one.
+  // Imported fleets get a higher priority than the others, so that a host with the import label moves to its new fleet.
   const others = fleets(before).filter(({ spec }) => spec.selector.matchLabels?.[IMPORT_LABEL] === undefined);
   const priority = Math.max(0, ...others.map(({ spec }) => spec.priority)) + 100;
   const plan = planImport(read.sources, { keepSecrets, base: flags.base || undefined, priority });

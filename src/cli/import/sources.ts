@@ -48,7 +48,7 @@ export async function readFiles(
   const manifests: Manifests[] = [];
   for (const file of files) {
     const [label, text] = file === "-" ? [STDIN, await readInput(context)] : [file, await readText(file)];
-    // Only manifests may be larger, and parsing takes seconds at this size.
+    // Only manifests may exceed this limit. Check before parsing, which takes seconds for a large file.
     if (!text.includes("apiVersion")) refuseLarge(label, Buffer.byteLength(text), DEFAULT_LIMITS.maxFileBytes);
     const objects = readManifests(text, label);
     if (objects === undefined) plain.push({ label, text, isMasked: false });
@@ -105,7 +105,7 @@ export async function readAgent(context: Context, host: string, name: string | u
   if (!agent.connected) throw refusal(label, "is offline, so its last report may be out of date");
   if (agent.watched !== undefined) {
     if (agent.watched.group === null) throw refusal(label, UNREADABLE);
-    // The group's configuration is this host's, without the values that would be wrong on the next host or pod.
+    // Import the group: it has this host's configuration without the host-specific values.
     return readGroup(context, agent.watched.group, name ?? nameOf(label));
   }
   const { effective, sent, drift } = await answered(api.GET("/api/v1/agents/{uid}/config", { params }));

@@ -1,4 +1,4 @@
-/** A commit's status and the answers of its controls, as text. */
+/** Text output for a commit's status, and for the result of a control sent with `--commit`. */
 import type { Schemas } from "../../client/client.ts";
 import { shortId } from "../../domain/commit/commit-state.ts";
 import { plural } from "../../domain/plural.ts";
@@ -57,7 +57,7 @@ export const describeSiblings = (siblings: Schemas["ControlAnswer"]["siblings"] 
     ...[...new Set(siblings.map(({ commit }) => commit))].map((commit) => {
       const others = siblings.filter((one) => one.commit === commit);
       const id = plain(commit.slice(0, 12));
-      // The server ran out of time, and lists every fleet that was planned in the same poll.
+      // `unknown` means that the server's query timed out, so it listed every fleet planned in the same poll.
       if (others.some(({ state }) => state === "unknown"))
         return `Commit ${id} may also change ${plain(others.map(({ fleet }) => fleet).join(", "))}. To check, run:\n  myrctl rollback --commit ${id} --dry-run`;
       const names = others.map(({ fleet, state }) => `${fleet} (${state})`);

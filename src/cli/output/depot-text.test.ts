@@ -52,7 +52,7 @@ const LIST: List = {
   executions: [EXECUTION],
 };
 
-test("depots status: all is well", () => golden("depots-well", depotsText(LIST)));
+test("depots status shows healthy depots", () => golden("depots-well", depotsText(LIST)));
 test("depots status: offline, incomplete and draining depots, with transfers", () => {
   const items: Depot[] = [
     {
@@ -88,7 +88,8 @@ test("depots status: offline, incomplete and draining depots, with transfers", (
   const result = { puts: 3, copies: 9, bytes: 900_000_000, failed: 1, lost: 1, released: 2, skipped: ["depot-2"] };
   return golden("depots-trouble", depotsText({ ...LIST, items, running, executions: [{ ...EXECUTION, result }] }));
 });
-test("depots status: none registered", () => golden("depots-none", depotsText({ ...LIST, items: [], executions: [] })));
+test("depots status reports that no depot is registered", () =>
+  golden("depots-none", depotsText({ ...LIST, items: [], executions: [] })));
 
 type Artifact = z.output<typeof artifact>;
 const ARTIFACT: Artifact = {
@@ -167,9 +168,9 @@ const HISTORY: z.output<typeof replicationHistory>["items"] = [
 
 test("artifacts list: unhealthy artifacts come first", () =>
   golden("artifacts", artifactsText([ARTIFACT, DEGRADED, LOST])));
-test("artifacts show", () => golden("artifact", artifactText(DEGRADED, HISTORY)));
-test("artifacts show: lost, and nothing noted", () => golden("artifact-lost", artifactText(LOST, [])));
-test("depots history", () => golden("depots-history", historyText(HISTORY)));
+test("artifacts show prints copies and history", () => golden("artifact", artifactText(DEGRADED, HISTORY)));
+test("artifacts show prints a lost artifact without history", () => golden("artifact-lost", artifactText(LOST, [])));
+test("depots history lists replication events", () => golden("depots-history", historyText(HISTORY)));
 
 test("artifacts status: the matrix shows incompletely replicated artifacts", async () => {
   const nodes = ["depot-1", "depot-2", "depot-3"];

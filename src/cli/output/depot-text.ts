@@ -43,7 +43,7 @@ export const DEPOT_COLUMNS: Column<Depot>[] = [
   ["DEPOT", (it) => it.nodeId],
   ["ZONE", (it) => it.zone || null],
   ["STATE", (it) => it.state],
-  // the code is enough in a table; the text is below it
+  // The cell has only the error code. The full message is printed below the table.
   ["REACHABLE", (it) => (it.answering ? "yes" : `no: ${it.error?.split(":")[0] ?? "not checked yet"}`)],
   ["GENERATION", (it) => it.generation],
   // The last known count of an unreachable depot may be stale.

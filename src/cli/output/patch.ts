@@ -5,7 +5,7 @@ import { boundedPatch, withLinesOf } from "../../domain/changes/config-diff.ts";
 import type { Flows } from "../../domain/secrets/place.ts";
 import { maskYaml } from "../../domain/secrets/yaml.ts";
 
-/** A configuration, or its absence, with the name that stands in the diff's header. */
+/** One side of a diff. `name` appears in the header, and `text` is undefined if the configuration does not exist. */
 export type Side = { name: string; text: string | undefined };
 
 /** The unified diff with secrets masked, or undefined when both are equal. */

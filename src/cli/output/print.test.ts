@@ -18,7 +18,7 @@ const ROWS: Row[] = [
   { name: "edge-frankfurt-rack-12-node-002", version: "0.161.0", why: "succeeded" },
 ];
 
-test("without a terminal nothing is cut", () => {
+test("a table is not truncated without a terminal", () => {
   expect(table(ROWS, COLUMNS, "none")).toBe(
     [
       "HOST                             VERSION  WHY",
@@ -38,13 +38,13 @@ test("the widest columns shrink first; names are cut in the middle, sentences at
   );
 });
 
-test("too narrow for a table: a line for each cell", () => {
+test("a terminal that is too narrow for the table gets one line for each cell", () => {
   expect(table(ROWS.slice(0, 1), COLUMNS, "none", 24)).toBe(
     ["HOST     edge-fr…ode-001", "VERSION  0.162.0", "WHY      wave rest wait…"].join("\n"),
   );
 });
 
-test("wide characters count as they are drawn", () => {
+test("truncation counts a wide character as two columns", () => {
   expect(cut("東京リージョン", 7)).toBe("東…ン");
   expect(cut("東京リージョン", 14)).toBe("東京リージョン");
 });

@@ -1,4 +1,4 @@
-/** What myrctl writes: tables for people, JSON and YAML for programs. */
+/** The output streams of myrctl, and helpers that format tables and fields. */
 import { formatTime } from "../../domain/format-time.ts";
 import { markInvisible } from "../../domain/text/unshown.ts";
 import { visible, widthOf } from "./terminal.ts";
@@ -11,13 +11,13 @@ export type Output = {
   /** The terminal's width. */
   columns?: number;
   rows?: number;
-  /** Everything on standard input. */
+  /** Reads standard input to its end. */
   input?: () => Promise<string>;
   /** Asks the user for one line. Absent without a terminal. */
   ask?: (question: string) => Promise<string>;
 };
 
-/** Marks invisible characters in everything that is written, so that no command can forget it. */
+/** Wraps `io` so that all output has its invisible characters marked. No command needs to do that itself. */
 export function forPeople(io: Output): Output {
   const { ask } = io;
   const writers: Partial<Output> = {
@@ -25,7 +25,7 @@ export function forPeople(io: Output): Output {
     err: (text) => io.err(markInvisible(text)),
     ...(ask !== undefined && { ask: (question) => ask(markInvisible(question)) }),
   };
-  // Not a copy: the terminal's size is read again after a resize.
+  // Inherit from `io` instead of copying it, so that `columns` and `rows` follow a resize.
   return Object.assign(Object.create(io) as Output, writers);
 }
 
@@ -76,7 +76,7 @@ function shrink(natural: readonly number[], least: readonly number[], room: numb
   return widths;
 }
 
-/** One row below the other, a line for each cell: for terminals too narrow for the table. */
+/** Prints each row as a block with one line per cell, for terminals that are too narrow for the table. */
 function blocks([titles = [], ...rows]: readonly string[][], fit: number): string {
   const indent = Math.max(...titles.map((title) => title.length));
   const room = Math.max(MIN_CELL, fit - indent - GAP);
@@ -87,7 +87,7 @@ function blocks([titles = [], ...rows]: readonly string[][], fit: number): strin
     .join("\n\n");
 }
 
-/** Sentences are cut at the end; names in the middle, for they differ at both ends. */
+/** Truncates a sentence at its end, and a name in the middle, because names can differ at either end. */
 export function cut(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
   if (width <= 1) return "…".slice(0, width);
@@ -128,7 +128,7 @@ export function wrap(text: string, fit: Fit, first = "", rest = first): string {
 /** Hosts can report any text, so control and invisible characters are replaced before printing. */
 export const plain = (value: string | number | null | undefined): string => visible(String(value ?? "-"));
 
-/** Bytes for people: `812 B`, `14.2 MiB`, `3.1 GiB`. */
+/** Formats a byte count: `812 B`, `14.2 MiB`, `3.1 GiB`. */
 export function sizeText(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(units.length - 1, Math.max(0, Math.floor(Math.log2(Math.max(1, Math.abs(bytes))) / 10)));

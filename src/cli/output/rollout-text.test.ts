@@ -168,7 +168,7 @@ const TARGET: z.output<typeof target> = {
 test("rollouts show: paused by its threshold, with causes and controls", () =>
   golden("rollout-paused", rolloutText(DETAIL, [TARGET])));
 
-test("rollouts show: nothing went wrong", () =>
+test("rollouts show: a successful rollout has no problems section", () =>
   golden(
     "rollout-well",
     rolloutText(
@@ -193,7 +193,7 @@ test("a revoked release pauses a rollout, but not its rollback", () => {
   expect(pauseLines({ ...DETAIL, holds, ending: "rollback" })).toEqual([]);
 });
 
-test("rollouts show and watch have a wave's data flow, with the updated hosts beside the others", () => {
+test("rollouts show and watch print a wave's data flow for updated hosts and comparison hosts", () => {
   const none = { accepted: 0, sent: 0, failed: 0 };
   const figures = (accepted: number, sent: number, queueFill: number) => {
     return { traces: none, metrics: none, logs: { accepted, sent, failed: 0 }, queueFill, memoryBytes: 2 ** 26 };
@@ -239,18 +239,23 @@ test("rollouts show: who aborted it, and why", () => {
 });
 
 test.each<[string, Partial<EndCount>, string, string]>([
-  ["a failure by its class", { failureClass: "health" }, "failed", "health"],
-  ["a host that fell ill after its success", { phase: "succeeded", failureClass: "regressed" }, "failed", "regressed"],
+  ["a failure with a class", { failureClass: "health" }, "failed", "health"],
+  [
+    "a host that became unhealthy after it succeeded",
+    { phase: "succeeded", failureClass: "regressed" },
+    "failed",
+    "regressed",
+  ],
   ["a failure without class or code", {}, "failed", "no_cause"],
   [
-    "a take-back that could not be offered keeps its class",
+    "a failure whose revert could not be offered",
     { failureClass: "configuration", code: "no_way_back" },
     "failed",
     "configuration",
   ],
-  ["a way back that failed", { direction: "back", failureClass: "timeout" }, "way_back_refused", "timeout"],
+  ["a rollback that failed", { direction: "back", failureClass: "timeout" }, "way_back_refused", "timeout"],
   [
-    "a way back of a host that has gone",
+    "the rollback of a deleted host",
     { direction: "back", phase: "cancelled", code: "deleted" },
     "takes_no_part",
     "deleted",
@@ -262,23 +267,23 @@ test.each<[string, Partial<EndCount>, string, string]>([
     "capability_off",
   ],
   [
-    "a target that cannot be offered, with its class too",
+    "a target that cannot be offered and has a failure class",
     { phase: "cancelled", code: "incompatible", failureClass: "incompatible" },
     "cannot_be_offered",
     "incompatible",
   ],
-  ["an offer that was taken back", { phase: "cancelled", failureClass: "withdrawn" }, "takes_no_part", "withdrawn"],
+  ["a withdrawn offer", { phase: "cancelled", failureClass: "withdrawn" }, "takes_no_part", "withdrawn"],
   [
     "a code without a text of its own",
     { phase: "cancelled", code: "artifact_revoked" },
     "cannot_be_offered",
     "artifact_revoked",
   ],
-])("groups: %s", (_, over, kind, cause) =>
+])("groupCauses assigns a kind and a cause to %s", (_, over, kind, cause) =>
   expect(groupCauses([end(over)], () => true)[0]).toMatchObject({ kind, cause }),
 );
 
-test("groups: the worst first, then the largest, and nothing is left out", () => {
+test("groupCauses sorts groups by severity, then by size, and omits none", () => {
   const groups = groupCauses(ENDS, () => true);
   expect(groups.map(({ cause, count }) => `${cause} ${count}`)).toEqual([
     "health 7",

@@ -68,7 +68,7 @@ export const pauseLines = ({ holds, ending }: Detail): string[] =>
     .filter(([hold]) => hold !== "revoked" || ending !== "rollback")
     .map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
 
-/** Counted here and not read from `hosts`, which older servers do not send. */
+/** Computes the host counts on the client, because older servers do not send `hosts`. */
 export const countsText = (it: Detail): string => describeTotal(it, isFinalState(it.state));
 
 const waveTable = (it: Detail, fit: Fit): string =>

@@ -5,8 +5,8 @@ import { visible } from "../../domain/text/unshown.ts";
 export type Paint = (style: "red" | "green" | "yellow" | "cyan" | "bold" | "dim", text: string) => string;
 
 /**
- * Colours on a terminal only; NO_COLOR (no-color.org) and TERM=dumb turn them off, FORCE_COLOR turns them on also in a
- * pipe (`0` and `false`: off) and wins, as it does for Node.
+ * Uses color only on a terminal, unless NO_COLOR or TERM=dumb is set. As in Node, FORCE_COLOR overrides all of these:
+ * `0` and `false` turn color off, and any other value turns it on.
  */
 export function paintFor(env: NodeJS.ProcessEnv, isTerminal: boolean): Paint {
   const { FORCE_COLOR: forced, NO_COLOR: none, TERM: term } = env;

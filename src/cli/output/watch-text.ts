@@ -17,7 +17,7 @@ type Wave = Rollout["waves"][number];
 export type Freshness = { is: true; at: string } | { is: false; since: string; why: string };
 export type Look = { columns: number; rows: number; paint: Paint; isUnicode: boolean };
 
-/** Shape and word say the state, colour only helps. */
+/** Each state has a symbol, so that it can be recognized without color. */
 const MARKS: Readonly<Record<string, readonly [mark: string, ascii: string, style: Parameters<Paint>[0]]>> = {
   succeeded: ["✓", "+", "green"],
   ended: ["✓", "+", "green"],
@@ -157,7 +157,10 @@ export function logLine(it: Rollout, at: string): string {
   );
 }
 
-/** Says whether a log needs another line: a new state, wave, reason, failure, loss of data, or tenth of the hosts. */
+/**
+ * A key that changes when the log needs another line: on a new state, wave, reason, failure or data loss, and after
+ * each 10% of the hosts.
+ */
 export const stepOf = (it: Rollout): string =>
   JSON.stringify([
     it.state,
@@ -180,7 +183,7 @@ export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
 /** The last line: the outcome, with the number of failed and cancelled hosts, or of those that a rollback missed. */
 export function outcomeText(it: Rollout): string {
   const { succeeded, restored: back, failed, cancelled } = countHosts(it);
-  // A server of 0.1.0 does not send it.
+  // A 0.1.0 server does not send `notRolledBack`.
   const notRolledBack = (it as Partial<Rollout>).notRolledBack ?? 0;
   const details = `. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
   const head = `${it.fleet}/${it.n} ${it.state}`;

@@ -11,10 +11,11 @@ const golden = (name: string, text: string) => expect(`${text}\n`).toMatchFileSn
 const each = (report: typeof TWO_GROUPS, fit: number): string[] =>
   report.groups.slice(0, 8).map((group) => groupText(group, report, look(fit)));
 
-test("the report without hosts", () => golden("watched-none", reportText(NO_GROUPS, look(80))));
-test("the report on two groups", () => golden("watched-two", reportText(TWO_GROUPS, look(80))));
-test("the report on a hundred groups", () => golden("watched-many", reportText(MANY_GROUPS, look(120))));
-test("one group", () => golden("watched-group", each(TWO_GROUPS, 80)[1] ?? ""));
+test("prints the report when no host is watched", () => golden("watched-none", reportText(NO_GROUPS, look(80))));
+test("prints the report for two groups", () => golden("watched-two", reportText(TWO_GROUPS, look(80))));
+test("prints a shortened report for a hundred groups", () =>
+  golden("watched-many", reportText(MANY_GROUPS, look(120))));
+test("prints one group in full", () => golden("watched-group", each(TWO_GROUPS, 80)[1] ?? ""));
 
 test.each([80, 100, 120])("at %i columns, every line fits, and has no control character from a host", (fit) => {
   const texts = [TWO_GROUPS, MANY_GROUPS].flatMap((it) => [reportText(it, look(fit)), ...each(it, fit)]);
@@ -22,12 +23,12 @@ test.each([80, 100, 120])("at %i columns, every line fits, and has no control ch
   expect(lines.filter((line) => widthOf(line) > fit || line.search(UNSHOWN) >= 0)).toEqual([]);
 });
 
-test("--all lists every group, and a narrow table keeps their IDs whole", () => {
+test("--all lists every group, and a narrow table does not truncate their IDs", () => {
   const rows = reportText(MANY_GROUPS, look(80, true)).match(/^[\da-f]{12}(?= )/gm);
   expect(rows).toEqual(MANY_GROUPS.groups.map(({ id }) => id));
 });
 
-test("the steps to manage a machine, an old one without a reported configuration, and a pod", () => {
+test("prints the steps to manage a machine, an old collector without a reported configuration, and a pod", () => {
   const build = { serviceName: "otelcol-contrib", version: "0.161.0", isPod: false };
   const all = [
     stepsToManage("a00f2a9c0b71", build),

@@ -1,4 +1,4 @@
-/** The report on watched collectors, for people. */
+/** Text output for the report on watched collectors. */
 import {
   buildOf,
   buildsOf,
@@ -253,7 +253,7 @@ const more = (look: Look, what: string, indent = "  "): string =>
 const titled = ({ paint }: Look, title: string, body: string): string =>
   body === "" ? "" : `${paint("bold", title)}\n${body}`;
 
-/** All text from hosts passes through here. */
+/** Wraps a line and replaces its control characters, because it may contain text from hosts. */
 const line = ({ fit }: Look, text: string, first = "", rest = first): string => wrap(visible(text), fit, first, rest);
 
 /** Rows without a value are left out. */

@@ -6,11 +6,11 @@ import { CannotTest } from "../../domain/pipeline-test/problem.ts";
 
 export type CollectorProcess = {
   log: CollectorLog;
-  /** `what` completes "before it …". Throws CannotTest. */
+  /** Waits for `condition`. If the collector ends first, throws CannotTest with the text "before it WHAT". */
   until: (what: string, condition: () => boolean) => Promise<void>;
   /** Makes `until` check its condition again. */
   wake: () => void;
-  /** A collector stops its components in pipeline order, and each flushes into the next. Throws CannotTest. */
+  /** Stops the collector gracefully, so that each component flushes its data into the next. Throws CannotTest. */
   shutDown: () => Promise<void>;
   kill: () => Promise<void>;
 };

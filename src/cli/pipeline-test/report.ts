@@ -64,7 +64,7 @@ function summaryOf(results: readonly Result[]): string {
   return `${plural(results.length, "test")}: ${counts.join(", ")}${collectors && ` (${collectors})`}`;
 }
 
-/** The bar also keeps a CI system from reading a line of data as one of its commands. */
+/** The `|` prefix also keeps a CI system from interpreting a line of data as a workflow command. */
 const quoted = (line: string): string => `| ${line}`.trimEnd();
 const block = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : [title, ...lines.map((line) => quoted(visible(line))), ""];

@@ -18,13 +18,13 @@ type Run = {
   signal: AbortSignal;
   timeoutSeconds: number;
   configTexts: Map<string, string>;
-  /** Gets the errors that the collector logs. */
+  /** Collects the errors that the collector logs. */
   logged: Set<string>;
 };
 
 /**
- * Nothing shows when a collector has installed its signal handler. A run that is stopped too early is discarded, and
- * the next one gets more time.
+ * The delay before SIGTERM. A collector does not report when its signal handler is installed, so a run that was stopped
+ * too early is repeated with a longer delay.
  */
 const FIRST_GRACE_MS = 2;
 const MAX_GRACE_MS = 5000;

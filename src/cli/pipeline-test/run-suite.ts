@@ -62,7 +62,7 @@ export async function runSuite(
 const selectTests = ({ path, tests }: TestFile, { fleet, run = "" }: TestOptions): PipelineTest[] =>
   tests.filter(({ spec }) => (fleet ?? spec.fleet) === spec.fleet && (spec.name.includes(run) || path.includes(run)));
 
-/** An invalid file is always selected, because it may hold a test that matches. */
+/** An invalid file is always selected, because it may contain a test that matches. */
 async function selectFiles(folder: string, options: TestOptions): Promise<TestFile[]> {
   const all = await readTestFiles(folder);
   const files = all.filter((file) => file.errors.length > 0 || selectTests(file, options).length > 0);
@@ -103,7 +103,10 @@ async function runFiles(
   return [...results, ...files.filter((file) => !valid.includes(file)).map(invalidFileResult)];
 }
 
-/** Keeps the order. After an error it starts nothing more, and waits for the running jobs to clean up. */
+/**
+ * Returns the results in the order of `jobs`. After an error, starts no more jobs and waits for the running ones to
+ * clean up.
+ */
 async function inParallel<T, R>(jobs: readonly T[], work: (job: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   const errors: unknown[] = [];

@@ -34,7 +34,7 @@ export type Suite = {
   signal: AbortSignal;
   timeoutSeconds: number;
   configTexts: Map<string, string>;
-  /** Collects what applies to more than one test. */
+  /** Collects notes that can apply to several tests, so that each is printed once. */
   notes: Set<string>;
 };
 
@@ -42,7 +42,7 @@ export type Suite = {
 type Finding = { status: TestStatus; problems: Problem[]; output?: PlainMap };
 export type Outcome = Finding & { collectors: string[]; logged: string[] };
 type Run = Suite & { spec: TestSpec; feeds: Feed[]; fromMs: number; collectors: Set<string>; logged: Set<string> };
-/** `fed` is all that the collectors got, which includes span metrics. */
+/** `fed` is all input that the collectors received, including span metrics. */
 type Ran = { records: Output; captured: Captured[]; fed: Feed[] };
 
 /** Throws CannotRun if there is no collector. */
@@ -81,7 +81,10 @@ async function check(run: Run, snapshots: Snapshots): Promise<Finding> {
   return { status: stale.length > 0 ? "updated" : "passed", problems: warnings, output };
 }
 
-/** An error only leaves the exclusions unconfirmed, because a host's operators never parse the lines that they drop. */
+/**
+ * Parses the input lines, to check that the test's exclusions match something. A failure is ignored, because the real
+ * pipeline never parses the lines that it drops.
+ */
 async function parsedLines(run: Run, { config, release }: Subject): Promise<Feed[]> {
   const harness = parsedLinesHarness(graphOf(config, run.spec), run.spec, run.feeds);
   if (harness === undefined) return [];

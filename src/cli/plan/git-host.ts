@@ -9,7 +9,7 @@ const RETRY_MS = 1_000;
 const RATE_LIMIT_MS = 60_000;
 
 export class GitHostError extends Error {
-  /** Undefined without a response. */
+  /** The HTTP status. Undefined if there was no response. */
   readonly status: number | undefined;
   /** Undefined if another try would not help. */
   readonly retryAfterMs: number | undefined;
@@ -22,7 +22,7 @@ export class GitHostError extends Error {
 
 export type GitHost = {
   send: <T>(method: string, url: string, schema: z.ZodType<T>, body?: object) => Promise<T>;
-  /** Every item of a paginated list. `url` has a query. */
+  /** Reads every item of a paginated list. `url` must already have a query string. */
   list: <T>(url: string, schema: z.ZodType<T[]>) => Promise<T[]>;
 };
 
@@ -66,7 +66,7 @@ export async function connectGitHost(
     send: async (...args) => (await request(...args)).data,
     list: async <T>(url: string, schema: z.ZodType<T[]>) => {
       const items: T[] = [];
-      // Pages are counted here, so that the token never follows a link to another host.
+      // Build each page's URL here instead of following the Link header, so that the token never goes to another host.
       for (let page = 1; ; page += 1) {
         const answer = await request("GET", `${url}&page=${page}`, schema);
         items.push(...answer.data);

@@ -1,6 +1,6 @@
 /**
- * Markdown in which any text stays text on GitHub and GitLab. Backslashes are not enough: both find mentions, references
- * and emoji after parsing, everywhere except in code. GitLab also runs a line that starts with `/` as a command.
+ * Escapes untrusted text for GitHub and GitLab Markdown. Backslashes are not enough: both find mentions, references and
+ * emoji after parsing, everywhere except in code. GitLab also runs a line that starts with `/` as a command.
  */
 import { visible } from "../output/terminal.ts";
 
@@ -17,7 +17,7 @@ function code(text: string): string {
   return text.includes("`") ? `${fence} ${text} ${fence}` : `${fence}${text}${fence}`;
 }
 
-/** One line, in which each word that could be markup is code. */
+/** Returns the text as one line, with each word that could be markup wrapped in a code span. */
 export function inline(text: string): string {
   const line = visible(
     (text.length > MAX_INLINE ? `${text.slice(0, MAX_INLINE)}…` : text).replaceAll(/\s+/g, " ").trim(),
@@ -34,7 +34,7 @@ export function inline(text: string): string {
 export const tableRow = (cells: readonly string[]): string =>
   `| ${cells.map((cell) => inline(cell).replaceAll("\\|", "\\\u200a|").replaceAll("|", "\\|")).join(" | ")} |`;
 
-/** Each line of a unified diff starts with its mark, and so never with `/`. */
+/** Safe from GitLab's `/` commands, because each line of a unified diff starts with a marker such as `+`. */
 export function diffBlock(lines: readonly string[]): string {
   const body = lines.map((line) => visible(line.replaceAll("\t", "  "))).join("\n");
   const fence = fenceFor(body, 3);

@@ -128,7 +128,7 @@ test("escaped text reads as it was written", () => {
   ).toBe(text);
 });
 
-test("a large diff is cut, says so, and leaves room for a small one", () => {
+test("a large diff is truncated with a note, and leaves room for a small one", () => {
   const shown = markdown({
     ...plan,
     fleets: [changing("large", "名前: 値\n".repeat(9_000)), changing("small", "last: line")],

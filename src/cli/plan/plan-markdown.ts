@@ -25,17 +25,17 @@ export type MarkdownOptions = { name: string; all: boolean; maxBytes: number };
 type DiffGroup = NonNullable<Fleet["configuration"]>["groups"][number];
 
 const CUT = "\n**The rest does not fit into a comment.** Run `myrctl plan` and `myrctl diff` to see it.";
-/** The risks must keep their room. */
+/** The largest share of the comment for the forecast, and also for withheld changes, so that the risks still fit. */
 const FORECAST_SHARE = 0.3;
 const MIN_DIFF_BYTES = 2_000;
-/** For a diff's title, fences and notes. */
+/** Bytes reserved for each diff's title, code fences and notes. */
 const DIFF_FRAME_BYTES = 1_000;
 
 const heading = (name: string): string => `## Myriarch plan for ${inline(name)}`;
 const item = (text: string): string => `- ${inline(text)}`;
 const titled = (title: string, parts: readonly string[]): string[] =>
   parts.map((part, at) => (at === 0 ? `\n### ${title}\n\n${part.trimStart()}` : part));
-/** UTF-8 bytes are never fewer than characters, however a Git host counts those. */
+/** Counts UTF-8 bytes, which is an upper bound however a Git host counts characters. */
 const sizeOf = (parts: readonly string[]): number => parts.reduce((sum, part) => sum + Buffer.byteLength(part) + 1, 0);
 
 function leading(parts: readonly string[], maxBytes: number): string[] {
@@ -50,7 +50,7 @@ export function planMarkdown(plan: PlanPreview, { name, all, maxBytes }: Markdow
   const footer = plan.valid ? [`\n${[...unchangedLines(plan, all), DISCLAIMER].join(" ")}`] : [];
   const room = maxBytes - sizeOf([CUT, ...footer]);
   const effects = forecastParts(plan, room * FORECAST_SHARE);
-  // The text is valid Markdown after each part.
+  // The text can be truncated after any part and remain valid Markdown.
   const text = plan.valid
     ? [
         heading(name),
@@ -65,7 +65,7 @@ export function planMarkdown(plan: PlanPreview, { name, all, maxBytes }: Markdow
   return [...shown, ...(shown.length < parts.length ? [CUT] : []), ...footer].join("\n");
 }
 
-/** One long list must not push out another. */
+/** Truncates a list to `maxBytes`, so that it leaves room for the sections after it. */
 function bounded(lines: readonly string[], maxBytes: number): string[] {
   const shown = leading(lines, maxBytes);
   return shown.length === lines.length
@@ -122,7 +122,7 @@ function fleetParts(fleet: Fleet): string[] {
   return titled(inline(fleetTitle(fleet)), [...facts, ...waves.map((block) => `\n${block}`)]);
 }
 
-/** The diffs share the room, so that one large diff hides no other. */
+/** Divides `room` (in bytes) among the diffs, so that one large diff does not push out the others. */
 function diffParts(fleets: readonly Fleet[], room: number): string[] {
   const sizes = fleets.flatMap(({ configuration }) => configuration?.groups ?? []).map(({ diff }) => sizeOf([diff]));
   let [left, each] = [room - sizes.length * DIFF_FRAME_BYTES, 0];

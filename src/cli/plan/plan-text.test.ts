@@ -6,7 +6,7 @@ import { describePlan, type PlanPreview } from "./plan-text.ts";
 
 const golden = (name: string): string => fileURLToPath(new URL(`../golden/${name}.txt`, import.meta.url));
 
-test("waves with counts and times, hosts that cannot be offered, held and cancelled ones", async () => {
+test("a plan shows waves with counts and times, hosts that cannot be updated, blocked fleets and cancelled rollouts", async () => {
   await expect(describePlan(plan, false)).toMatchFileSnapshot(golden("plan"));
 });
 
@@ -19,7 +19,7 @@ test("an empty wave shows no gates, and names the wave that takes them over", ()
   expect(text.match(/Wave .*/g)).toEqual([expect.stringMatching(/canary.*approval and bake time.*rest/)]);
 });
 
-test("a revision that is not valid plans nothing and says where", async () => {
+test("an invalid revision plans nothing, and the output locates its errors", async () => {
   const invalid: PlanPreview = {
     ...plan,
     valid: false,

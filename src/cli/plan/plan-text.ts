@@ -19,7 +19,7 @@ const HOSTS_SHOWN = 10;
 export const DISCLAIMER =
   "This is a preview; nothing was changed. Times assume immediate approvals, no freezes, no offline hosts and no failures.";
 
-/** Fleets in which nothing happens are counted, or shown with `all`. */
+/** Unchanged fleets are only counted, unless `all` is set. */
 export function describePlan(it: PlanPreview, all: boolean): string {
   if (!it.valid) return list(`${planName(it)} is invalid and would not be applied:`, errorLines(it));
   const { gates = [], moves = [] } = it.risks ?? {};
@@ -200,7 +200,7 @@ export const hostList = (total: number, hosts: readonly { hostName: string }[]):
   return `${plural(total, "host")} (${names.join(", ")}${total > names.length ? ", …" : ""})`;
 };
 
-/** One line for each code, with the hosts and the sentence of the first one. */
+/** One line for each reason code, with its hosts. The message is added only if the code has a single host. */
 function reasons(total: number, hosts: readonly Named[]): string[] {
   const byCode = Map.groupBy(hosts, ({ code }) => code);
   const lines = Array.from(byCode, ([code, of]) => {

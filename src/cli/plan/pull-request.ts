@@ -38,7 +38,7 @@ function variable(env: NodeJS.ProcessEnv, name: string): string {
   const value = env[name]?.trim() ?? "";
   if (value === "") throw new UsageError(`--comment requires the variable ${name}, which this job does not have`);
   if (name.endsWith("_URL") && !URL.canParse(value)) throw new UsageError(`${name} is not a URL`);
-  // The Git host decides how long its tokens are.
+  // Check only that the token is a valid header value. Its length is up to the Git host.
   const problem = name.endsWith("_TOKEN") ? headerProblem(value) : undefined;
   if (problem !== undefined) throw new UsageError(`${name} ${problem}`);
   return value;
@@ -46,10 +46,10 @@ function variable(env: NodeJS.ProcessEnv, name: string): string {
 
 const user = z.object({ login: z.string() });
 
-/** What differs between the hosts that have GitHub's API for comments. */
+/** The differences between GitHub and Gitea, which share GitHub's comment API. */
 type Dialect = {
   needs: string;
-  /** Returns a request for the name of the token's own account. */
+  /** Returns a function that fetches the login name of the token's account. */
   ownLogin: (env: NodeJS.ProcessEnv, host: GitHost) => () => Promise<string>;
 };
 
@@ -116,7 +116,7 @@ async function onGitLab(env: NodeJS.ProcessEnv): Promise<PullRequest> {
   const ca = caFile === undefined ? undefined : await readText(caFile).catch(() => undefined);
   const { send, list } = await connectGitHost(api, variable(env, "GITLAB_TOKEN"), env, ca);
   return {
-    // The first is set only in a merged results pipeline, whose own commit is the temporary merge.
+    // The source branch SHA is set only in a merged results pipeline, where CI_COMMIT_SHA is a temporary merge commit.
     head: env["CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"] || variable(env, "CI_COMMIT_SHA"),
     isFork: variable(env, "CI_MERGE_REQUEST_SOURCE_PROJECT_ID") !== project,
     maxBytes: GITLAB_MAX_BYTES,

@@ -1,7 +1,7 @@
-/** What a request for a plan carries. */
+/** The timeout and the files of a plan request. */
 import type { ReadRevision } from "../repo/revision.ts";
 
-/** The server fetches, validates, renders and compares within one request. */
+/** Long, because the server fetches, validates, renders and compares within one request. */
 export const PREVIEW_TIMEOUT_MS = 120_000;
 
 export const filesOf = ({ files }: ReadRevision): { path: string; content: string }[] =>

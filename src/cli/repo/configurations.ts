@@ -11,15 +11,15 @@ export type Configuration = {
   fleet: string;
   sample: string;
   host: string;
-  /** The version that templates saw, without `v`; empty when neither fleet nor sample says one. */
+  /** The version that templates saw, without `v`; empty if neither the fleet nor the sample sets one. */
   version: string;
-  /** Hex, as the server's pages show it. */
+  /** The hash of `text` in hex, as the web UI shows it. */
   sha256: string;
   text: string;
-  /** The fleet that gets this agent, when another one matches with a higher claim. */
+  /** Set if another fleet takes precedence and would get this agent. */
   belongsTo?: string;
 };
-/** One sample that did not render. A revision that is valid has none for its own samples. */
+/** A sample whose configuration failed to render. This never happens to a valid revision's own samples. */
 export type Unrendered = { fleet: string; sample: string; message: string };
 export type Rendering = { configurations: Configuration[]; unrendered: Unrendered[] };
 

@@ -1,6 +1,6 @@
 /**
- * `myrctl diff`: what a revision changes, for the review of a merge request: objects, versions, rendered configurations.
- * Exit code 0: compared (also when nothing differs), 1: one of both is invalid, 2: could not run.
+ * `myrctl diff`: compares the objects, versions and rendered configurations of two revisions. It exits with 0 whether
+ * or not they differ.
  */
 import type { Command } from "commander";
 import type { Context } from "../command.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { CannotRun } from "./revision.ts";
 
-/** Creates the repository if `folder` is none. Only `paths` are committed, whatever else is staged. */
+/** Runs `git init` if `folder` is not a repository. Only `paths` are committed, whatever else is staged. */
 export async function commitStarter(folder: string, paths: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const git = (...args: string[]) =>
     promisify(execFile)("git", args, { cwd: folder, env }).catch((error: Error & { stderr?: string }) => {

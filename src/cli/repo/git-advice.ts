@@ -42,5 +42,5 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/no YAML file|is not a directory/, "--path must be the folder that contains the objects, like gitops.path."],
 ];
 
-/** A sentence, or an empty text when nothing fits. */
+/** Returns an empty string if no pattern matches. */
 export const adviceFor = (message: string): string => ADVICE.find(([said]) => said.test(message))?.[1] ?? "";

@@ -10,7 +10,7 @@ import { MACHINE_PATH } from "../../../test/support/processes/machine-node.ts";
 import { myrctl } from "../../../test/support/myrctl.ts";
 import { jsonSchemas } from "../../domain/gitops/json-schema.ts";
 
-/** Of tests that start real processes, on a machine with other work. */
+/** The timeout for tests that start real processes, which can be slow on a busy machine. */
 const PATIENCE_MS = 120_000;
 let folder = "";
 beforeEach(async () => {
@@ -36,7 +36,7 @@ describe("init", () => {
     expect(rendered.code).toBe(0);
   });
 
-  test("commits a trial for the given backend, and no file of the user", async () => {
+  test("--trial --commit commits a starter for the given endpoint, and none of the user's files", async () => {
     await writeFile(join(folder, ".gitconfig"), "[user]\nname = Ada\nemail = ada@example.com\n");
     const endpoint = "https://backend.example.com:4318/$&";
     const options = ["--force", "--trial", "--commit", "--endpoint", endpoint];
@@ -69,7 +69,7 @@ describe("init", () => {
     expect(err).toContain("user.email");
   });
 
-  test("each file names its schema, which is there and is the one of its kind", async () => {
+  test("each YAML file refers to an existing schema file for its kind", async () => {
     await myrctl(["init", folder]);
     const files = (await filesOf(folder)).filter((path) => path.endsWith(".yaml") && !path.startsWith("."));
     expect(files.length).toBeGreaterThan(4);
@@ -83,7 +83,7 @@ describe("init", () => {
     }
   });
 
-  test("a folder that is not empty is refused; --force adds what is missing and changes nothing", async () => {
+  test("a folder that is not empty is refused; --force adds missing files and changes no existing one", async () => {
     await mkdir(join(folder, "fleets"));
     await writeFile(join(folder, "fleets", "linux.yaml"), "mine");
     const refused = await myrctl(["init", folder]);
@@ -97,7 +97,7 @@ describe("init", () => {
     expect(await filesOf(folder)).toContain("README.md");
   });
 
-  test("a clone with nothing in it is as good as empty", async () => {
+  test("a folder that contains only .git counts as empty", async () => {
     await mkdir(join(folder, ".git"));
     expect((await myrctl(["init", folder])).code).toBe(0);
   });
@@ -179,7 +179,7 @@ describe("the CI files of the starter, with the one-file myrctl on the machine's
     PATIENCE_MS,
   );
 
-  test("getting myrctl without the variable names the variable", async () => {
+  test("the install step fails and names MYRCTL_PACKAGE if that is not set", async () => {
     for (const script of (await scripts()).get) {
       const { code, stderr } = await failing(script, {});
       expect(code).not.toBe(0);
@@ -197,14 +197,14 @@ describe("schema", () => {
     }
     expect((await readdir(out)).toSorted()).toEqual(Object.keys(jsonSchemas()).toSorted());
   });
-  test("--kind writes or prints one, and without --out the combined one is printed", async () => {
+  test("--kind writes or prints one schema, and the default is to print the combined schema", async () => {
     expect(JSON.parse((await myrctl(["schema"])).out)).toEqual(jsonSchemas()["myriarch.schema.json"]);
     const one = await myrctl(["schema", "--kind", "RolloutPolicy"]);
     expect(JSON.parse(one.out)).toEqual(jsonSchemas()["rollout-policy.schema.json"]);
     await myrctl(["schema", "--kind", "sample-agent", "--out", folder]);
     expect(await readdir(folder)).toEqual(["sample-agent.schema.json"]);
   });
-  test("an unknown kind and a folder that cannot be written: exit 2", async () => {
+  test("exits with 2 for an unknown kind or a folder that cannot be written", async () => {
     expect((await myrctl(["schema", "--kind", "Flet"])).code).toBe(2);
     await writeFile(join(folder, "file"), "");
     const { code, out, err } = await myrctl(["schema", "--out", join(folder, "file", "x")]);

@@ -1,6 +1,6 @@
 /**
- * `myrctl init DIR`: a repository to start from, with sample agents, schema files for editors and CI files. It is a copy of
- * examples/starter. No file that exists is ever changed.
+ * `myrctl init DIR`: creates a repository from examples/starter, with sample agents, editor schemas and CI files. It
+ * never changes an existing file.
  */
 import { existsSync } from "node:fs";
 import { mkdir, readdir, writeFile } from "node:fs/promises";
@@ -73,7 +73,7 @@ async function copyStarter(folder: string, options: StarterOptions): Promise<{ w
   return { written, left };
 }
 
-/** False when there is something of that name already. */
+/** Returns false, and writes nothing, if the path already exists. */
 async function writeNew(path: string, content: string): Promise<boolean> {
   try {
     await writeFile(path, content, { flag: "wx" });

@@ -38,7 +38,7 @@ const deploy = (): string => join(repository.work, "deploy");
 describe("render", () => {
   const render = (...args: string[]): Promise<Said> => myrctl(["render", ...args]);
 
-  test("invisible characters are marked for people, and exact in a pipe", async () => {
+  test("invisible characters are marked on a terminal, and unchanged in a pipe", async () => {
     await repository.write({ ...FILES, "deploy/blueprints/base.yaml": blueprint('"a\\u200bb"') });
     const argv = ["render", "--fleet", "core", deploy()];
     expect((await myrctl(argv)).out).toContain("a\u200bb");
@@ -46,7 +46,7 @@ describe("render", () => {
     expect((await render("--fleet", "a\u202eb", deploy())).err).toContain("a\uFFFDb");
   });
 
-  test("one agent: the bytes that the server would send, and nothing else", async () => {
+  test("for one agent, prints exactly the bytes that the server would send", async () => {
     await repository.write(FILES);
     const { code, out, err } = await render("--fleet", "core", deploy());
     expect([code, err]).toEqual([0, ""]);
@@ -58,7 +58,7 @@ describe("render", () => {
     expect(createHash("sha256").update(out).digest("hex")).toBe(shown?.sha256);
   });
 
-  test("several agents: YAML documents, each with host, version and hash", async () => {
+  test("for several agents, prints YAML documents, each with its host, version and hash", async () => {
     await repository.write(FILES);
     const { out } = await render("--fleet", "edge", deploy());
     expect(out.match(/^# fleet edge, host e\d, version 0\.161\.0, sha256 [0-9a-f]{64}$/gm)).toHaveLength(2);
@@ -109,7 +109,7 @@ describe("render", () => {
     expect((await render("--fleet", "core", ...remote)).out).toContain("new.example.com");
   });
 
-  test("an invalid repository: its issues on standard error, exit 1", async () => {
+  test("for an invalid repository, prints the issues to standard error and exits with 1", async () => {
     await repository.write({ ...FILES, "deploy/bad.yaml": "a: [" });
     const { code, out, err } = await render("--fleet", "core", deploy());
     expect([code, out]).toEqual([1, ""]);
@@ -120,11 +120,11 @@ describe("render", () => {
   test.each([
     ["an unknown fleet", ["--fleet", "cor"], "Did you mean core?"],
     ["no fleet", [], "--fleet"],
-    ["an agent's file that is not there", ["--fleet", "core", "--agent", "nowhere.yaml"], "nowhere.yaml"],
-    ["a version that is none", ["--fleet", "core", "--collector-version", "new"], "must be a version"],
-    ["a revision that is not there", ["--fleet", "core", "--diff", "nope"], "there is no revision nope"],
+    ["a missing agent file", ["--fleet", "core", "--agent", "nowhere.yaml"], "nowhere.yaml"],
+    ["an invalid version", ["--fleet", "core", "--collector-version", "new"], "must be a version"],
+    ["an unknown revision", ["--fleet", "core", "--diff", "nope"], "there is no revision nope"],
     ["a revision that is an option", ["--fleet", "core", "--diff=--all"], "must not begin with -"],
-  ])("%s: exit 2 and what to do", async (_, args, says) => {
+  ])("exits with 2 and gives advice for %s", async (_, args, says) => {
     await repository.push("one", FILES);
     const { code, out, err } = await render(...args, deploy());
     expect([code, out]).toEqual([2, ""]);
@@ -150,7 +150,7 @@ describe("diff", () => {
   const compared = async (...args: string[]): Promise<Compared> =>
     JSON.parse((await myrctl(["--json", "diff", ...args])).out) as Compared;
 
-  /** v1, then: edge gets a version, core goes, new comes, the blueprint stays but moves. */
+  /** Tags v1, then pushes a commit that upgrades fleet edge, removes core, adds new, and moves the blueprint's file. */
   async function twoRevisions(): Promise<void> {
     await repository.push("one", FILES);
     await repository.git("tag", "v1");
@@ -163,7 +163,7 @@ describe("diff", () => {
     await repository.git("push", "-q", "origin", "v1");
   }
 
-  test("objects by kind and name, versions, and each difference once with its samples", async () => {
+  test("lists changed objects and versions, and prints each diff once with its samples", async () => {
     await twoRevisions();
     const { code, out, err } = await diff("v1..HEAD", deploy());
     expect([code, err]).toEqual([0, ""]);
@@ -177,7 +177,7 @@ describe("diff", () => {
     expect(out).toContain("fleet new: added, no version → 0.161.0\nsample c1:\n--- /dev/null\n+++ HEAD new/c1");
   });
 
-  test("the same for a local repository, a bare one, a remote; in either direction", async () => {
+  test("gives the same result for a local, bare or remote repository, and works in both directions", async () => {
     await twoRevisions();
     const local = await compared("v1..HEAD", deploy());
     expect(local.objects).toEqual({ added: ["Fleet/new"], changed: ["Fleet/edge"], removed: ["Fleet/core"] });
@@ -195,7 +195,7 @@ describe("diff", () => {
     expect(fleets).toMatchObject([{ fleet: "edge", configurations: [{ samples: ["e1", "e2"] }] }]);
   });
 
-  test("without a right side the folder on disk is compared; with one the work tree does not count", async () => {
+  test("REV.. compares with the folder on disk, and REV..REV ignores the work tree", async () => {
     await repository.push("one", FILES);
     await repository.write({ "deploy/fleets/edge.yaml": fleet("edge", "edge", "0.163.0") });
     expect((await compared("HEAD..", deploy())).objects.changed).toEqual(["Fleet/edge"]);
@@ -209,7 +209,7 @@ describe("diff", () => {
     `);
   });
 
-  test("an invalid revision on either side: its issues, exit 1", async () => {
+  test("prints the issues and exits with 1 if either revision is invalid", async () => {
     await repository.push("bad", { ...FILES, "deploy/bad.yaml": "a: [" });
     await repository.git("rm", "-q", "deploy/bad.yaml");
     await repository.push("good");
@@ -226,14 +226,14 @@ describe("diff", () => {
     ["no left side", ["..HEAD"], "the left revision is missing"],
     ["an unknown revision", ["nope..HEAD"], "there is no revision nope"],
     ["an option", ["--", "--all..HEAD"], "must not begin with -"],
-  ])("%s: exit 2 and what to do", async (_, args, says) => {
+  ])("exits with 2 and gives advice for %s", async (_, args, says) => {
     await repository.push("one", FILES);
     const { code, out, err } = await diff(...args, deploy());
     expect([code, out]).toEqual([2, ""]);
     expect(err).toContain(says);
   });
 
-  test("a folder outside of any repository, and a remote without a right side: exit 2", async () => {
+  test("exits with 2 for a folder outside a repository, or for --git with only one revision", async () => {
     await repository.push("one", FILES);
     expect(await diff("a..b", repository.folder)).toMatchObject({
       code: 2,

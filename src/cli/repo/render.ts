@@ -1,6 +1,6 @@
 /**
- * `myrctl render`: the configuration that a fleet gives to its sample agents, as bytes that the server would send, or how
- * it differs from another revision's. Exit code 0: rendered, 1: the revision is invalid or does not render, 2: could not run.
+ * `myrctl render`: prints a fleet's configuration for its sample agents as the server would send it, or its diff
+ * against another revision.
  */
 import { readFile } from "node:fs/promises";
 import type { Command } from "commander";
@@ -102,7 +102,10 @@ async function runRender(
   return codeOf(rendering);
 }
 
-/** The work tree (or `--ref`) against `--diff REV`: the same agents on both sides, so that only the revisions differ. */
+/**
+ * Compares the work tree (or `--ref`) with `--diff REV`. Both sides use the same agents, so that only the revisions
+ * differ.
+ */
 async function runDiff(
   folder: string | undefined,
   options: Options & { diff: string },
@@ -160,7 +163,7 @@ function explainEmpty({ configurations, unrendered }: Rendering, options: Option
   context.io.err(`myrctl: fleet ${fleet} matches no agent of ${agent ?? "samples/agents"}. ${advice}`);
 }
 
-/** Without a line break at the end: printing adds it. */
+/** The result has no final line break, because printing adds one. */
 function print(configurations: readonly Configuration[]): string {
   const [first] = configurations;
   if (configurations.length === 1 && first !== undefined) return first.text.replace(/\n$/, "");
@@ -181,7 +184,7 @@ function fleetOf(verdict: Verdict, name: string, { label }: ReadRevision): Fleet
   throw new CannotRun(`${label} has no fleet ${visible(name)}. ${hint}`);
 }
 
-/** Agents in the form of samples. Throws CannotRun. */
+/** Reads the file of `--agent`, which has the format of a sample. Throws CannotRun. */
 async function readAgents(file: string): Promise<Sample[]> {
   const { issues, samples } = readGitopsFile({ file, contains: "samples", bytes: await readFile(file) });
   const [first] = issues;

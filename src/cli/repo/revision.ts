@@ -30,23 +30,23 @@ export type RemoteOptions = {
   gitKnownHostsFile?: string;
 };
 export type ReadRevision = {
-  /** For people: `demo`, or `https://… at 1a2b3c4`. */
+  /** The name in messages, such as `demo` for a folder or `main (1a2b3c4)` for a commit. */
   label: string;
   files: readonly RepositoryFile[];
   limits: Limits;
   /** A file's path for display. */
   shown: (file: string) => string;
-  /** The same, relative to the root of the Git repository, with `/`. */
+  /** A file's path relative to the root of the Git repository, with forward slashes. */
   rooted: (file: string) => string;
-  /** Why a work tree was read as a plain folder. */
+  /** The reason, if Git could not list a work tree and it was read as a plain folder. */
   withoutGit?: string;
   git?: { url?: string; ref: string; commit: string };
 };
-/** Where further revisions of the same repository come from. */
+/** An open repository from which several revisions can be read. */
 export type Source = {
-  /** A revision in Git. */
+  /** Reads a branch, tag or commit. */
   at: (revision: string) => Promise<ReadRevision>;
-  /** The folder as it is on disk; none with `--git`. */
+  /** Reads the folder as it is on disk. Absent with `--git`. */
   onDisk?: () => Promise<ReadRevision>;
   remove: () => Promise<void>;
 };
@@ -69,7 +69,7 @@ export function addRemoteOptions(command: Command, which: "ref" | "revisions"): 
     .option("--git-known-hosts-file <file>", "Host keys for an SSH remote (gitops.credentials.knownHostsFile)");
 }
 
-/** One revision: the folder, or what `ref` names of the remote. Throws UsageError and CannotRun. */
+/** Reads the folder on disk or, with `--git`, the remote's `ref`. Throws UsageError and CannotRun. */
 export async function readRevision(
   folder: string | undefined,
   options: RemoteOptions & { ref?: string },
@@ -156,7 +156,10 @@ function checkFolder(folder: string): void {
 
 const slashed = (path: string): string => path.split(sep).join("/");
 
-/** The root of the Git repository that `folder` lies in; without one, the working directory. */
+/**
+ * The root of the Git repository that contains `folder`. Without one, the working directory if it contains `folder`, or
+ * else `folder` itself.
+ */
 function topOf(folder: string): string {
   for (let at = resolve(folder); ; at = dirname(at)) {
     if (existsSync(join(at, ".git"))) return at;
@@ -188,7 +191,7 @@ function remoteOf(url: string, options: RemoteOptions, signal: AbortSignal): Par
   }
   const absolute = (file: string | undefined): string | undefined => (file === undefined ? undefined : resolve(file));
   return {
-    // git runs in another folder: a relative path would lead elsewhere
+    // Git runs in another folder, so a local path must be absolute.
     url: existsSync(url) ? resolve(url) : url,
     timeoutMs: GIT_TIMEOUT_MS,
     signal,

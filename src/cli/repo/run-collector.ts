@@ -38,7 +38,10 @@ const TIMEOUT_MS = 120_000;
 const SUPERVISOR = 'extensions: {opamp: {server: {ws: {endpoint: "ws://127.0.0.1:4320/v1/opamp"}}}}\n';
 const PROBE = "myrctl_probe";
 
-/** The check of a valid revision, or undefined without a collector. Throws UsageError and CannotRun. */
+/**
+ * Returns a function that checks a valid revision with the collector, or undefined if no collector was requested.
+ * Throws UsageError and CannotRun.
+ */
 export async function openCollector(
   options: CollectorOptions,
   context: Context,
@@ -58,7 +61,7 @@ export async function openCollector(
 
 async function probe(path: string, variables: Collector["variables"], signal: AbortSignal): Promise<Collector> {
   const collector = { file: basename(path) === path ? path : resolve(path), variables, signal };
-  // A program that accepts everything would make the check pass.
+  // Probe with an invalid configuration, because a program that accepts everything would pass every check.
   const refusal = await rejectionOf(collector, `receivers: {${PROBE}: {}}\n`);
   if (refusal?.includes(PROBE) !== true)
     throw new CannotRun(
@@ -84,7 +87,7 @@ function chosenFleets(verdict: Verdict, names: readonly string[]): Fleet[] {
   return all.filter(({ name }) => names.length === 0 || names.includes(name));
 }
 
-/** An error at one place is one issue, with the first fleet and sample that have it. */
+/** Reports each error once per source location, naming the first fleet and sample that have it. */
 async function checkFleets(
   collectorOf: (release: Release) => Promise<Collector>,
   revision: ReadRevision,
@@ -162,7 +165,7 @@ async function rejectionOf(
     await writeFile(join(cwd, "supervisor.yaml"), addExtension ? SUPERVISOR : "{}\n");
     await writeFile(join(cwd, "config.yaml"), config);
     const args = ["validate", "--config=file:supervisor.yaml", "--config=file:config.yaml"];
-    // The secrets of a CI job stay away from the collector, whose errors quote values.
+    // Pass a minimal environment: the collector's errors quote values, and could leak a CI job's secrets.
     const env = { PATH: process.env["PATH"], SystemRoot: process.env["SystemRoot"], ...variables };
     return await new Promise((done, fail) => {
       execFile(file, args, { cwd, env, signal, timeout: TIMEOUT_MS, killSignal: "SIGKILL" }, (error, out, err) => {

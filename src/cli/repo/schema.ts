@@ -1,4 +1,4 @@
-/** `myrctl schema`: JSON Schema files for editors, made from the definitions that validate. */
+/** `myrctl schema`: JSON Schema files for editors, generated from the schemas that the validator uses. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Option, type Command } from "commander";

@@ -1,4 +1,4 @@
-/** The commands that read a repository, on one that is full of secrets. */
+/** Checks that the commands that read a repository do not leak its secrets. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { myrctl } from "../../../test/support/myrctl.ts";
 import { BROKEN_FILES, LEAK, plantedFiles } from "../../../test/support/planted-secrets.ts";
@@ -66,7 +66,7 @@ test.each(["diff HEAD~1..", "diff HEAD~1.. --json", "render --fleet web --diff H
 );
 
 test.each(["", " --json", " --fallback --no-inventory"])(
-  "render%s is masked for users, and exact for programs",
+  "render%s masks secrets on a terminal, and prints them unchanged in a pipe",
   async (flags) => {
     const line = `render --fleet web${flags}`;
     for (const { out, err } of [await run(`${line} --mask`), await run(line, repository, true)]) {

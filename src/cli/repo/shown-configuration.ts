@@ -8,7 +8,10 @@ import { visible } from "../output/terminal.ts";
 
 export type MaskOption = { mask?: boolean };
 
-/** A terminal has a reader. Any other output may become a collector's configuration, so it stays exact, with a warning. */
+/**
+ * By default, masks secrets only on a terminal. Other output may become a collector's configuration, so it stays
+ * unchanged and gets a warning.
+ */
 export function shownConfigurations<T extends { text: string }>(
   configurations: readonly T[],
   objects: readonly GitObject[],

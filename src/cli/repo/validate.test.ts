@@ -55,14 +55,14 @@ test("an invalid folder: exit 1, each issue with file, line, code, hint, the sou
   expect(out).toContain("invalid: 1 error, 0 warnings in 1 file\n");
 });
 
-test("json is one document with every issue; the program's own --json asks for it too", async () => {
+test("--format json and the global --json print the same document with every issue", async () => {
   await write("fleets/a.yaml", FLEET);
   const found = await json(folder);
   expect(found).toMatchObject({ valid: false, issues: [{ code: "unknown_field", file: "fleets/a.yaml", line: 6 }] });
   expect(JSON.parse((await myrctl(["--json", "validate", folder])).out)).toEqual(found);
 });
 
-test("github is one annotation per issue, its file relative to the root of the Git repository", async () => {
+test("--format github prints one annotation per issue, with a path relative to the root of the Git repository", async () => {
   await mkdir(join(folder, ".git"));
   await write("deploy/fleets/a.yaml", FLEET);
   const { out } = await validate(join(folder, "deploy"), "--format", "github");
@@ -71,7 +71,7 @@ test("github is one annotation per issue, its file relative to the root of the G
   );
 });
 
-test("--path names gitops.path: only what lies there is read, issues name the file in the repository", async () => {
+test("--path reads only that subfolder, and issues have the file's path in the repository", async () => {
   await write("broken.yaml", "a: [");
   await write("deploy/fleets/a.yaml", FLEET);
   expect((await json(folder, "--path", "deploy/")).issues).toMatchObject([{ file: "deploy/fleets/a.yaml" }]);
@@ -86,7 +86,7 @@ test("--output writes the document to a file and the text to standard output", a
   expect(JSON.parse(await readFile(output, "utf8"))).toMatchObject([{ check_name: "unknown_field" }]);
 });
 
-test("warnings do not block, unless they are asked to [G50]", async () => {
+test("warnings fail validation only with --strict [G50]", async () => {
   await write("f.yaml", VALID);
   await write("b.yaml", PASSWORD);
   expect((await validate(folder)).code).toBe(0);
@@ -121,7 +121,7 @@ test("the starter is valid for a collector that lists only the new component nam
   expect(await json(join(EXAMPLE, "../starter"), "--components", list)).toMatchObject({ valid: true, issues: [] });
 });
 
-test("a component that the collector does not have is invalid_config at its place, with --components [G42]", async () => {
+test("with --components, an unknown component is reported as invalid_config at its line [G42]", async () => {
   await write("f.yaml", VALID);
   await write("s.yaml", "");
   await write(
@@ -142,13 +142,13 @@ test("a component that the collector does not have is invalid_config at its plac
   expect(err).toContain(list);
 });
 
-describe("could not run: exit 2, nothing on standard output, and a sentence that says what to do", () => {
+describe("when validate cannot run, it exits with 2 and prints advice only to standard error", () => {
   test.each([
     ["a folder that is not there", ["nowhere"], "does not exist"],
     ["a file", ["x.txt"], "is not a folder"],
     ["a folder without YAML", ["empty"], "myrctl init"],
     ["a path that is not there", [".", "--path", "nowhere"], "does not exist"],
-    ["a path that leads out", [".", "--path", "../x"], "--path must not contain"],
+    ["a path outside the folder", [".", "--path", "../x"], "--path must not contain"],
     ["an unknown format", [".", "--format", "xml"], "Allowed choices are text, json, github, gitlab, sarif, junit"],
     ["a ref without a remote", [".", "--ref", "main"], "--ref requires --git"],
     ["a folder and a remote", [".", "--git", "/x"], "not both"],
@@ -157,7 +157,7 @@ describe("could not run: exit 2, nothing on standard output, and a sentence that
     ["a URL that is an option", ["--git=--upload-pack=x"], "must not begin with -"],
     ["a remote that is not there", ["--git", "/nowhere/x.git"], "Check the URL"],
     ["a token file that is not there", ["--git", "/x", "--git-token-file", "nowhere"], "file nowhere does not exist"],
-  ])("%s", async (_, args, says) => {
+  ])("given %s", async (_, args, says) => {
     await write("x.txt", "x");
     await mkdir(join(folder, "empty"));
     const [first = "", ...rest] = args;
@@ -187,11 +187,11 @@ test.each<[NodeJS.ProcessEnv, boolean, boolean]>([
   [{ FORCE_COLOR: "1" }, false, true],
   [{ FORCE_COLOR: "1", NO_COLOR: "1" }, false, true],
   [{ FORCE_COLOR: "0" }, true, false],
-])("colours with %j on a terminal (%s): %s", (env, isTerminal, isColoured) => {
+])("with the environment %j and isTerminal %s, the use of color is %s", (env, isTerminal, isColoured) => {
   expect(paintFor(env, isTerminal)("red", "x") !== "x").toBe(isColoured);
 });
 
-test("a terminal gets colours in the text, and none in a document", async () => {
+test("on a terminal, the text format has color and a JUnit report has none", async () => {
   await write("fleets/a.yaml", FLEET);
   expect((await myrctl(["validate", folder], {}, true)).out).toContain("\u001b[31merror");
   expect((await myrctl(["validate", folder, "--format", "junit"], { FORCE_COLOR: "1" }, true)).out).not.toContain(
@@ -241,7 +241,7 @@ describe("--git", () => {
     ["an unknown commit", ["--ref", "1".repeat(40)], "--ref must be a branch"],
     ["a ref that is an option", ["--ref=--upload-pack=touch /tmp/x"], "must not begin with -"],
     ["a path that is not there", ["--path", "nowhere"], "--path must be the folder"],
-  ])("%s: exit 2, and nothing is left behind", async (_, args, says) => {
+  ])("%s exits with 2 and leaves no temporary files", async (_, args, says) => {
     await repository.push("one", { "a.yaml": VALID });
     const { code, out, err } = await validate("--git", repository.url, ...args);
     expect([code, out]).toEqual([2, ""]);
@@ -270,7 +270,7 @@ describe("--git", () => {
     }
   });
 
-  test("an empty repository is invalid", async () => {
+  test("an empty repository exits with 2, because it has no HEAD", async () => {
     const { code, err } = await validate("--git", repository.url);
     expect(code).toBe(2);
     expect(err).toMatch(/branch.*HEAD/);

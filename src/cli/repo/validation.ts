@@ -1,4 +1,4 @@
-/** What validate, render and diff share: the verdict on a revision, and how each ends: 0 fine, 1 invalid, 2 could not run. */
+/** Validation and exit codes for the commands that read a repository: 0 success, 1 invalid, 2 could not run. */
 import { readText } from "../../files/read.ts";
 import type { Validator } from "../../git/reader/run-validation.ts";
 import { parseComponentList, type ComponentList } from "../../domain/gitops/component-list.ts";
@@ -12,12 +12,12 @@ import { CannotRun, type ReadRevision } from "./revision.ts";
 
 const COULD_NOT_RUN = 2;
 
-/** What a command works with: `signal` aborts at Ctrl-C. */
+/** `signal` aborts on Ctrl-C. */
 export type Running = { validator: Validator; signal: AbortSignal };
 
 /**
- * Runs a command's work and sets the exit code that it returns. Whatever keeps it from running is a sentence on standard
- * error and exit code 2; Ctrl-C is 130. `guard` decides how signals reach the work.
+ * Runs `work` and sets the exit code that it returns. If it throws, prints the error and sets exit code 2, or 130 after
+ * Ctrl-C. `guard` installs the signal handlers.
  */
 export async function withValidator(
   context: Context,
@@ -62,7 +62,7 @@ export const reportOf = (revision: ReadRevision, { issues, objects }: Verdict, s
   strict,
 });
 
-/** The verdict on a revision that has to be valid; else undefined, with its errors on standard error. */
+/** Validates a revision. If it is invalid, prints its errors to standard error and returns undefined. */
 export async function requireValid(
   revision: ReadRevision,
   context: Context,

@@ -1,6 +1,6 @@
 /**
- * The binaries of demo collectors: one script per version and platform, made from `collector.mjs`. They differ in bytes
- * and hold no path of the machine that made them.
+ * The demo collector binaries: one script per version and platform, generated from `collector.mjs`. Each has different
+ * content, and none contains a path of the build machine.
  */
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -10,11 +10,13 @@ export const DEMO_DISTRIBUTION = "otelcol-contrib";
 
 export type DemoVersion = {
   version: string;
-  /** Health checks that are answered 200 before all others get 503. Absent: always healthy. */
+  /**
+   * The number of health checks that get 200 before all later ones get 503. If absent, the collector is always healthy.
+   */
   healthyAnswers?: number;
 };
 
-/** The versions of the quickstart's mirror. The last one is healthy exactly once: hosts find out and roll back. */
+/** The versions of the quickstart's mirror. The last one passes only one health check, so hosts roll it back. */
 export const DEMO_VERSIONS: readonly DemoVersion[] = [
   { version: "0.161.0" },
   { version: "0.162.0" },
@@ -29,7 +31,6 @@ export function runningPlatform(): string {
   return `${GO_SYSTEMS[process.platform] ?? process.platform}_${GO_MACHINES[process.arch] ?? process.arch}`;
 }
 
-/** The bytes of the binary of a version. */
 export async function demoBinary(demo: DemoVersion, platform: string): Promise<string> {
   const template = await readFile(join(import.meta.dirname, "collector.mjs"), "utf8");
   return template
@@ -44,7 +45,7 @@ export async function knowsSet(collector: string): Promise<boolean> {
     return (await readFile(collector, "utf8")).includes('"--set"');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return true; // a folder without a collector runs none
+    return true; // A missing collector cannot reject the flag.
   }
 }
 

@@ -1,7 +1,6 @@
 /**
- * What the collector is started with: base configurations and the remote one, merged as the supervisor merges them.
- * Files go in the order of their names with the unnamed one last; maps are merged, lists replaced, except the list of
- * service extensions, which is united.
+ * Merges the base and remote configurations as the real supervisor does. Remote files are applied in name order, with
+ * the unnamed one last. Maps are merged and lists are replaced, except that `service.extensions` becomes the union.
  */
 import { parseAllDocuments, stringify } from "yaml";
 import type { ConfigMap } from "../../protocol/messages.ts";
@@ -41,7 +40,7 @@ export function mergeConfigs(base: readonly string[], remote: ConfigMap | undefi
   return remote === undefined && merged["receivers"] === undefined ? merge(NO_OP, merged) : merged;
 }
 
-/** In the order of names; the file without a name comes last and so wins. */
+/** Sorts by name. The unnamed file comes last, so it overrides the others. */
 function byName(a: string, b: string): number {
   if (a === "" || b === "") return a === b ? 0 : a === "" ? 1 : -1;
   return a < b ? -1 : 1;
@@ -60,12 +59,12 @@ function merge(under: Mapping, over: Mapping, path = ""): Mapping {
   return merged;
 }
 
-/** One block-style document without folding or aliases. */
+/** Serializes to block-style YAML, without line folding or aliases. */
 export function emit(config: Mapping): string {
   return stringify(config, { lineWidth: 0, aliasDuplicateObjects: false });
 }
 
-/** `${env:NAME}` as the collector expands it in what it reports of itself. */
+/** Expands `${env:NAME}` as a collector does in the effective configuration that it reports. */
 export function expandEnvironment(text: string, environment: NodeJS.ProcessEnv): string {
   return text.replaceAll(
     /\$\{env:([A-Za-z_]\w*)(?::-([^}]*))?\}/g,

@@ -1,6 +1,6 @@
 /**
- * Health of the running collector, asked from its own health endpoint; a collector without one counts as healthy while it
- * runs. How it looks on the wire follows the real supervisor's reports.
+ * Polls the collector's health endpoint, and builds health reports like the real supervisor's. A collector without an
+ * endpoint counts as healthy while it runs.
  */
 import { get, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
@@ -13,7 +13,7 @@ export const STARTING: CollectorHealth = { healthy: false, status: "StatusStarti
 const OK: CollectorHealth = { healthy: true, status: "StatusOK", lastError: "" };
 
 const ASK_EVERY_MS = 500;
-/** The real supervisor hears of a start at once, from the collector itself. */
+/** Poll faster during startup, because a real collector notifies its supervisor as soon as it has started. */
 const WHILE_STARTING_MS = 100;
 const ANSWER_WITHIN_MS = 2_000;
 
@@ -50,11 +50,11 @@ const unhealthy = (lastError: string): CollectorHealth => ({
   lastError,
 });
 
-/** Undefined without a response, or if another process responds, such as an orphaned collector that holds the port. */
+/** Undefined without a response, or if another process responds, such as an orphaned collector on the same port. */
 async function askOnce(endpoint: string, pid: number | undefined): Promise<CollectorHealth | undefined> {
   const url = `http://${endpoint.replace(/^0\.0\.0\.0|^(?=:)/, "127.0.0.1")}/`;
   try {
-    // Loading `fetch` would add half to the CPU time of the supervisor's start.
+    // Avoid `fetch`: loading it would add 50% to the supervisor's startup CPU time.
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       get(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) }, resolve).on("error", reject);
     });
@@ -63,7 +63,7 @@ async function askOnce(endpoint: string, pid: number | undefined): Promise<Colle
     if (named !== pid) return undefined;
     return response.statusCode === 200 ? OK : unhealthy(`the health endpoint returned HTTP ${response.statusCode}`);
   } catch {
-    return undefined; // refused, reset or silent: the caller tells a start from an outage
+    return undefined; // The caller decides whether this means startup or an outage.
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The collector as the supervisor's child. Its output goes to a file (truncated at each start), never through a pipe: an
- * orphan must be able to live on, as the real one does.
+ * Runs the collector as the supervisor's child process. Its output goes to a file (truncated at each start) instead of
+ * a pipe, so that it can outlive the supervisor, as a real collector does.
  */
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -20,7 +20,7 @@ export type RunningCollector = { pid: number; startedAtMs: number };
 
 const STOP_MS = 10_000;
 
-/** Name and version that the executable says it has. Throws when it does not run, hangs, or says nothing usable. */
+/** The name and version from `--version`. Throws if the executable fails, hangs or prints something else. */
 export async function describeCollector(
   executable: string,
   timeoutMs: number,
@@ -68,7 +68,7 @@ export class CollectorProcess {
     }
   }
 
-  /** SIGINT, and SIGKILL after ten seconds. The process is gone when this resolves. */
+  /** Sends SIGINT, then SIGKILL after ten seconds. Resolves when the process has exited. */
   async stop(): Promise<void> {
     const { child } = this;
     this.child = undefined;

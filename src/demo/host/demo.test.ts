@@ -59,7 +59,7 @@ describe("the demo mirror", () => {
     expect(await contents()).toEqual(before);
   });
 
-  it("verifies by the code that hosts run, each archive for its own version only, with different bytes in each", async () => {
+  it("has distinct archives, and the hosts' verifier accepts each only for its own version", async () => {
     const trust = await loadTrustedRoot(join(folder, "authority", "trusted_root.json"));
     const digests = new Set<string>();
     for (const { version } of DEMO_VERSIONS) {
@@ -89,7 +89,7 @@ describe("the demo mirror", () => {
     expect(digests.size).toBe(DEMO_VERSIONS.length);
   });
 
-  it("holds the binary in the root of the archive, executable", async () => {
+  it("has the executable binary in the root of each archive", async () => {
     const asset = join(mirror(), "v0.161.0", "otelcol-contrib_0.161.0_linux_amd64.tar.gz");
     const entries: string[] = [];
     const reader = extract();
@@ -101,7 +101,7 @@ describe("the demo mirror", () => {
     expect(entries).toEqual(["README.md 644", "otelcol-contrib 755"]);
   });
 
-  it("names no path of the machine that built it", async () => {
+  it("has binaries that contain no path of the build machine", async () => {
     const binary = await demoBinary({ version: "0.161.0" }, "linux_amd64");
     expect(binary).toMatch(/^#!\/usr\/bin\/env node\n/);
     expect(binary).not.toContain(import.meta.dirname);
@@ -190,7 +190,7 @@ describe("the demo collector", () => {
 describe("merging configurations as the supervisor does", () => {
   const file = (text: string) => ({ body: Buffer.from(text), contentType: "text/yaml" });
 
-  it("merges maps, replaces lists, unites service extensions; the unnamed file comes last and wins", () => {
+  it("merges maps, replaces lists, combines service extensions, and applies the unnamed file last", () => {
     const merged = mergeConfigs(
       ["extensions: {health_check: {endpoint: 'a:1'}}\nservice: {extensions: [health_check]}\n"],
       new Map([
@@ -205,12 +205,12 @@ describe("merging configurations as the supervisor does", () => {
     });
   });
 
-  it("keeps a collector running on a configuration without effect while no remote one exists", () => {
+  it("uses a no-op configuration until a remote one arrives", () => {
     expect(mergeConfigs([], undefined)).toHaveProperty("receivers.nop");
     expect(mergeConfigs([], new Map())).toEqual({});
   });
 
-  it("uses the first of several documents and is silent about the rest, as the real one", () => {
+  it("uses the first of several YAML documents and ignores the rest", () => {
     expect(readMapping("a: 1\n---\nb: 2\n")).toEqual({ a: 1 });
   });
 

@@ -1,4 +1,4 @@
-/** The collector as the supervisor keeps it: started on `effective.yaml`, watched, and started again when it ends. */
+/** Starts the collector with `effective.yaml`, polls its health, and restarts it when it exits. */
 import type { AgentLog } from "../../protocol/agent-client.ts";
 import type { ComponentHealth } from "../../protocol/messages.ts";
 import { emit, expandEnvironment, healthEndpointOf, type Mapping } from "./collector-config.ts";
@@ -14,7 +14,7 @@ export type ManagedCollectorOptions = {
   /** Serializes operations on the collector. */
   inTurn: (work: () => Promise<void>) => Promise<void>;
   onHealth: () => void;
-  /** The collector serves the configuration that it was started with. */
+  /** Called once per start, when the collector is up with its configuration. */
   onStarted: () => void;
   onCrash: (exit: string) => Promise<void>;
   log: AgentLog;
@@ -47,7 +47,7 @@ export class ManagedCollector {
     return this.health.healthy;
   }
 
-  /** It runs, and its health endpoint has not answered yet. */
+  /** True from the collector's start until its health endpoint first responds. */
   get starting(): boolean {
     return this.health === STARTING;
   }
@@ -60,7 +60,7 @@ export class ManagedCollector {
     return healthReport(this.health, this.config, this.child.running?.startedAtMs);
   }
 
-  /** Writes the configuration and starts the collector on it, after the one before is gone. */
+  /** Stops the current collector, writes the configuration, and starts a new collector with it. */
   async run(config: Mapping): Promise<void> {
     await this.stop();
     this.config = config;
@@ -84,7 +84,7 @@ export class ManagedCollector {
     this.setHealth({ healthy: false, status: "", lastError: "" });
   }
 
-  /** Sets the health to report while the collector is intentionally stopped. */
+  /** Sets the health to report, and calls `onHealth` if it changed. */
   setHealth(health: CollectorHealth): void {
     const before = this.health;
     this.health = health;
@@ -94,7 +94,7 @@ export class ManagedCollector {
 
   private async crashed(exit: string): Promise<void> {
     const { inTurn, log, onCrash } = this.options;
-    if (this.child.running !== undefined) return; // another one was started meanwhile
+    if (this.child.running !== undefined) return; // A new collector has already been started.
     this.stopWatching();
     log.warn({ exit }, "collector exited; restarting it");
     const lastError = `Agent process exited unexpectedly with ${exit}. Will restart in a bit...`;

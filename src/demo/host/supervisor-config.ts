@@ -1,6 +1,6 @@
 /**
- * Configuration of the stand-in supervisor: the keys of the real one's file, as far as they are used here, so that the
- * same file starts either. Keys that are not used are passed over.
+ * The stand-in supervisor's configuration. It is a subset of the real supervisor's, and other keys are ignored, so the
+ * same file works for both.
  */
 import { readFile } from "node:fs/promises";
 import { parse } from "yaml";
@@ -12,7 +12,7 @@ const duration = (otherwise: string) =>
     .string()
     .default(otherwise)
     .transform((text, context) => {
-      const ms = text.includes("d") ? undefined : parseDuration(text); // Go has no days
+      const ms = text.includes("d") ? undefined : parseDuration(text); // Go durations have no unit for days.
       if (ms === undefined) context.addIssue({ code: "custom", message: `not a duration: ${text}` });
       return ms ?? 0;
     });
@@ -53,7 +53,7 @@ export async function readSupervisorConfig(file: string): Promise<SupervisorConf
   throw new Error(`the configuration is not valid: ${z.prettifyError(result.error)}`);
 }
 
-/** Names of capabilities in the file, their bits, and whether they are on when the file does not say. */
+/** Maps each capability's name in the file to its OpAMP bit and its default. */
 const CAPABILITIES: Readonly<Record<string, { bit: bigint; on: boolean }>> = {
   accepts_remote_config: { bit: 0x2n, on: false },
   reports_effective_config: { bit: 0x4n, on: true },

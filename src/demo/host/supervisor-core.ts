@@ -1,12 +1,12 @@
 /**
- * The stand-in supervisor: manages one collector for one server, with the habits of the real one that hurt.
- * - Saved before checked: a remote configuration that does not parse is on disk, and the next start fails for ever. Bytes
- *   that do not decode are passed over; no byte at all is a configuration without content, on which no collector runs.
- * - APPLYING at once, APPLIED only `config_apply_timeout` later and only if the collector is healthy then; FAILED at
- *   once when the collector exits. No rollback: the collector is started again with the same configuration.
- * - The collector is described once, at the start of the supervisor: after a swap the service must be restarted.
+ * The stand-in supervisor: manages one collector for one server, and reproduces the real one's pitfalls.
+ * - A remote configuration is saved before it is validated. If its YAML is invalid, every later start fails. A saved
+ *   file that cannot be decoded is ignored. An empty file is an empty configuration, with which no collector runs.
+ * - It reports APPLYING at once, and APPLIED after `config_apply_timeout` if the collector is healthy then. It reports
+ *   FAILED as soon as the collector exits. There is no rollback: the collector restarts with the same configuration.
+ * - It reads the collector's version only at startup, so it must be restarted after the binary is replaced.
  * - Only SIGINT stops it cleanly (see `supervisor.ts`).
- * Version and health that are reported come from the collector process, never from an offer or a name.
+ * The reported version and health always come from the collector process, never from an offer or a name.
  */
 import { readFile } from "node:fs/promises";
 import type { Server } from "node:http";
@@ -68,7 +68,10 @@ export class Supervisor {
     });
   }
 
-  /** Starts everything in the real one's order. Throws when the collector or a configuration on disk is unusable. */
+  /**
+   * Starts up in the same order as the real supervisor. Throws when the collector or a configuration on disk is
+   * unusable.
+   */
   static async start(config: SupervisorConfig, log: AgentLog): Promise<Supervisor> {
     const files = config.agent.config_files.filter((file) => !file.startsWith("$"));
     const base = await Promise.all(files.map((file) => readFile(file, "utf8")));
@@ -81,7 +84,7 @@ export class Supervisor {
     return supervisor;
   }
 
-  /** Stops collector and connection, in that order; the server hears the reason. */
+  /** Stops the collector, reports the shutdown to the server, and closes the connection. */
   async stop(): Promise<void> {
     clearTimeout(this.applying?.timer);
     this.applying = undefined;
@@ -99,7 +102,7 @@ export class Supervisor {
     this.description = describeAgent(this.storage.state.instanceId, collector, description);
   }
 
-  /** Returns whether a collector is to run: after an empty remote configuration none is. */
+  /** Returns whether to start a collector. False if the saved remote configuration is empty. */
   private async loadInitialConfig(): Promise<boolean> {
     const remote = await this.loadRemoteConfig();
     try {

@@ -3,7 +3,7 @@ import type { AgentDescription } from "../../protocol/messages.ts";
 import { runningPlatform } from "./binary.ts";
 import type { SupervisorConfig } from "./supervisor-config.ts";
 
-/** How the supervisor describes its agent: what the collector said, the host, and what the configuration overrides. */
+/** Builds the OpAMP agent description from the collector's name and version, the host, and configured overrides. */
 export function describeAgent(
   instanceId: string,
   collector: { name: string; version: string },

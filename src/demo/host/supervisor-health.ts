@@ -1,8 +1,8 @@
 import { createServer, type Server } from "node:http";
 
 /**
- * The supervisor's own health: `/health` answers 200 as soon as `ready`, which says neither that a collector runs nor that
- * the server is reachable. Listens when this resolves; without an endpoint nothing does.
+ * Serves the supervisor's own `/health`, if an endpoint is set. It returns 200 once `ready` is true, which does not
+ * mean that a collector runs or that the server is reachable.
  */
 export async function serveHealth(endpoint: string | undefined, ready: () => boolean): Promise<Server | undefined> {
   if (endpoint === undefined) return undefined;

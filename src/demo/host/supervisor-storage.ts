@@ -25,11 +25,13 @@ export type SupervisorState = { instanceId: string; remoteConfigStatus: RemoteCo
 
 export type SupervisorStorage = {
   state: SupervisorState;
-  /** Absolute paths of what the folder holds for the collector. */
+  /** The paths of the collector's configuration and log in the storage folder. */
   effectiveFile: string;
   logFile: string;
   saveState(): Promise<void>;
-  /** The saved remote configuration; undefined when none ever arrived. Throws `Malformed` when the bytes are no message. */
+  /**
+   * The saved remote configuration; undefined when none ever arrived. Throws `Malformed` if the file cannot be decoded.
+   */
   loadRemoteConfig(): Promise<AgentRemoteConfig | undefined>;
   saveRemoteConfig(config: AgentRemoteConfig): Promise<void>;
   writeEffective(text: string): Promise<void>;

@@ -1,7 +1,7 @@
 /**
- * Stand-in for the OpAMP supervisor, a program of its own: `node supervisor.ts --config FILE`.
- * SIGINT stops collector and connection cleanly. SIGTERM is not handled, as in the real one: it ends this process alone,
- * and the collector lives on as an orphan that holds its ports.
+ * A stand-in for the OpAMP supervisor: `node supervisor.ts --config FILE`. SIGINT stops the collector and the
+ * connection cleanly. As in the real supervisor, SIGTERM ends only this process, and the orphaned collector keeps its
+ * ports.
  */
 import { parseArgs } from "node:util";
 import { readSupervisorConfig } from "./supervisor-config.ts";

@@ -1,8 +1,8 @@
 /**
  * A local signing authority: certificate authority, certificate log, both kinds of transparency log and timestamp
- * authority. It signs archives for tests and for the quickstart the way the upstream release workflow does, so that
- * server and hosts verify them by the very code that verifies real releases. Its root is only ever used where somebody
- * names it as trusted root file; it is never merged with the public one.
+ * authority. It signs archives for tests and the quickstart as upstream's release workflow does, so that they pass
+ * through the same verification code as real releases. Its root is trusted only where it is configured as the trusted
+ * root file, and is never merged with the public root.
  */
 import { join } from "node:path";
 import { hashFile } from "../../verify/hash-file.ts";

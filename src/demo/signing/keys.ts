@@ -1,6 +1,6 @@
 /**
- * The five keys of a local signing authority, kept in one file of its folder. Certificates are made anew by each
- * process from the same keys, so that what a later process signs verifies with the root that the first one published.
+ * The five keys of a local signing authority, kept in one file of its folder. Each process regenerates the certificates
+ * from these keys, so that its signatures verify against the root that the first process published.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes, type KeyObject } from "node:crypto";
 import { mkdir, open, readFile, rename } from "node:fs/promises";

@@ -1,7 +1,6 @@
 /**
- * Entries of the two kinds of transparency log, as they stand in a bundle (proto JSON). They are written by hand: proto
- * JSON drops zero values, and other clients require `logIndex: "0"`; the mock's second-generation body is the request,
- * which nothing can verify.
+ * Rekor v1 and v2 log entries in a bundle's proto JSON format. They are built by hand for two reasons: proto JSON drops
+ * zero values, but other clients require `logIndex: "0"`; and the mock's v2 entries cannot be verified.
  */
 import { createHash, sign } from "node:crypto";
 import { initializeTLog } from "@sigstore/mock/dist/rekor/index.js";
@@ -44,7 +43,7 @@ export function pemOf(der: Buffer): string {
   return ["-----BEGIN CERTIFICATE-----", ...lines, "-----END CERTIFICATE-----", ""].join("\n");
 }
 
-/** The proposed entry for a first-generation log. */
+/** The proposed entry for a Rekor v1 log. */
 export function hashedRekord({ digest, signature, certificate }: Logged): object {
   return {
     apiVersion: "0.0.1",
@@ -59,7 +58,7 @@ export function hashedRekord({ digest, signature, certificate }: Logged): object
   };
 }
 
-/** Logs in a first-generation log; without `promise` the entry carries no signed time. */
+/** Adds an entry to a Rekor v1 log. If `promise` is false, the entry has no signed time. */
 export async function logRekor1(
   keys: KeyPair,
   clock: Date,
@@ -88,7 +87,7 @@ export async function logRekor1(
   };
 }
 
-/** Logs in a second-generation log (no signed time, no promise): the first and only entry of its tree. */
+/** Builds a Rekor v2 entry, as the only leaf of its tree. It has no signed time and no inclusion promise. */
 export function logRekor2(keys: KeyPair, { digest, signature, certificate }: Logged): SerializedLogEntry {
   const record = {
     data: { algorithm: "SHA2_256", digest: digest.toString("base64") },

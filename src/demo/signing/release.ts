@@ -18,7 +18,7 @@ export type ReleaseAsset = { name: string; content: Buffer };
 /** The gzip header's OS byte. It is set to 255 (unknown), so that archives are identical on all platforms. */
 const GZIP_OS_BYTE = 9;
 
-/** A `.tar.gz` of these files in this order. The same files give the same bytes: no clock, no owner, no system. */
+/** Builds a reproducible `.tar.gz` of these files in this order, without timestamps, owners or an OS marker. */
 export async function packArchive(files: readonly ArchiveFile[], level = 9): Promise<Buffer> {
   const tar = pack();
   for (const { name, content, mode } of files) tar.entry({ name, mode, mtime: new Date(0), uid: 0, gid: 0 }, content);
@@ -29,8 +29,8 @@ export async function packArchive(files: readonly ArchiveFile[], level = 9): Pro
 }
 
 /**
- * Puts one release into the mirror. An asset that already lies there with the same bytes keeps its signature, so that
- * publishing again changes nothing. Files become visible whole, the archive last.
+ * Publishes one release in the mirror. An unchanged asset keeps its signature, so publishing again changes nothing.
+ * Each file is written atomically, and the archive last.
  */
 export async function publishRelease(
   mirror: string,

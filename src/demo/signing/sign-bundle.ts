@@ -1,6 +1,7 @@
 /**
  * Makes one signature as the upstream release workflow does: a fresh key, a certificate that names the workflow and its
- * tag, a log entry, a timestamp. Each can be made with one defect, to show that exactly the rule it breaks refuses it.
+ * tag, a log entry, a timestamp. Tests can request one defect, to check that the verifier rejects the signature for
+ * exactly that reason.
  */
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import { p256 } from "@noble/curves/nist.js";
@@ -44,21 +45,23 @@ export type SignOptions = {
   identity?: string;
   /** The run that signs. Default: GitHub Actions, in the repository of `identity`, at `tag`. */
   run?: { issuer?: string; repository?: string; ref?: string };
-  /** Which log is written to, and who signs the time. Default: first-generation log with timestamp, as upstream. */
+  /**
+   * Selects the transparency log and the source of the signed time. Default: Rekor v1 with a timestamp, like upstream.
+   */
   form?: "rekor1" | "rekor1-timestamp" | "rekor1-without-promise" | "rekor2-timestamp" | "chain";
   defect?: SigningDefect;
 };
 
 type Signing = {
   keys: AuthorityKeys;
-  /** Whole seconds: the mock writes fractions as DER wants them, and the verifier's parser does not read those. */
+  /** Rounded to whole seconds, because the verifier cannot parse the DER fractions of a second that the mock writes. */
   clock: Date;
   options: SignOptions;
   leaf: KeyPair;
   certificate: Buffer;
 };
 
-/** The bytes of a signature over a digest: a bundle, or what the defect makes of it. */
+/** Signs a digest and returns the bundle's bytes. With some defects, the result is not a bundle at all. */
 export async function signDigest(ownKeys: AuthorityKeys, digest: Buffer, options: SignOptions): Promise<Buffer> {
   const { defect } = options;
   if (defect === "empty") return Buffer.alloc(0);
@@ -173,7 +176,7 @@ async function issue(keys: AuthorityKeys, clock: Date, leaf: KeyPair, options: S
   return Buffer.from(issued.buffer, issued.byteOffset, issued.byteLength);
 }
 
-/** A well-formed attestation of the artifact: what the library would accept for any artifact at all. */
+/** A well-formed DSSE attestation of the artifact. The Sigstore library alone would accept it for any artifact. */
 async function attest(signing: Signing, digest: Buffer): Promise<object> {
   const { keys, clock, leaf, certificate } = signing;
   const payloadType = "application/vnd.in-toto+json";

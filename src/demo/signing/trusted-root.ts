@@ -17,7 +17,10 @@ export function logId(key: KeyObject): Buffer {
   return createHash("sha256").update(spki(key)).digest();
 }
 
-/** The trusted root of an authority as JSON. Its certificates begin now, so it must be made before anything is signed. */
+/**
+ * The trusted root of an authority as JSON. Its certificates are valid from now on, so create it before signing
+ * anything.
+ */
 export async function trustedRootOf(keys: AuthorityKeys): Promise<string> {
   const ca = await initializeCA(keys.certificates, await initializeCTLog(keys.certificateLog));
   const tsa = await initializeTSA(keys.timestamps);

@@ -1,4 +1,4 @@
-/** A real host of the quickstart in a folder that an earlier version of this repository made. */
+/** Tests a demo host whose folder was created by an earlier version of the quickstart. */
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const SET = "--set=service.telemetry.metrics.level=none";
 const collectorOf = (version: string): string => join(root, "install/versions", version, "otelcol-contrib");
 
-/** The demo collector as it was before it knew `--set`. */
+/** The demo collector as it was before it supported `--set`. */
 async function oldBinary(version: string): Promise<string> {
   const old = (await demoBinary({ version }, runningPlatform()))
     .split("\n")
@@ -49,18 +49,21 @@ async function prepared(): Promise<{ args: string[]; said: string[] }> {
   return { args: agent.args, said };
 }
 
-/** What the supervisor would start: a configuration that is not there is all that a collector then complains of. */
+/**
+ * Runs a collector with a missing configuration file, and returns its error. If it accepts `args`, the error is about
+ * the file.
+ */
 const complaintOf = (version: string, args: readonly string[]): string =>
   spawnSync(collectorOf(version), [...args, "--config", join(root, "absent.yaml")], { encoding: "utf8" }).stderr;
 
-describe("a host that the quickstart made", () => {
-  it("with this release passes its collector a metrics address that it accepts", async () => {
+describe("a demo host", () => {
+  it("from this release passes --set to its collector, which accepts it", async () => {
     const { args, said } = await prepared();
     expect([args, said]).toEqual([[SET], []]);
     expect(complaintOf("0.160.0", args)).toBe("Error: cannot read the configuration: ENOENT\n");
   });
 
-  it("before collectors supported --set runs them unchanged without it, and prints a notice", async () => {
+  it("with an old collector omits --set, leaves the binary unchanged, and prints a notice", async () => {
     const old = await oldBinary("0.161.0");
     put("0.161.0", old);
     put("0.160.0", await demoBinary({ version: "0.160.0" }, runningPlatform()));

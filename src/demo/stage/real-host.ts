@@ -1,7 +1,7 @@
 /**
- * A demo host of the quickstart: a folder in which a real `myriarch-updater` manages a supervisor and a collector binary.
- * It begins with 0.160.0 put there by hand: no marker, and no artifact of it on the server. The interop tests put the
- * upstream supervisor and a collector written in Go in the place of stand-in and demo collector.
+ * A demo host of the quickstart: a folder in which a real `myriarch-updater` manages a supervisor and a collector
+ * binary. It starts with a manually installed 0.160.0, which has no install marker and no artifact on the server. The
+ * interop tests substitute the upstream supervisor and a collector written in Go.
  */
 import { mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -46,11 +46,11 @@ export type HostSoftware = {
   supervisor: readonly string[];
   /** The supervisor's transport. Default: websocket. */
   transport?: SnippetTransport;
-  /** Default: as the snippet says. */
+  /** The supervisor's `config_apply_timeout`. Default: the snippet's value. */
   applyTimeout?: string;
   /** How long a new version may take to become healthy; default: 15 s. */
   healthTimeout?: string;
-  /** Between the three checks that a new version must pass; default: 500 ms. */
+  /** The interval between the three checks that a new version must pass; default: 500 ms. */
   healthInterval?: string;
   /** Arguments of every collector that the supervisor starts. */
   collectorArgs?: readonly string[];
@@ -101,7 +101,9 @@ export async function startRealHost(options: RealHostOptions): Promise<RealHost>
   return { name, folder, installDir: paths.installDir, stateDir: paths.stateDir, collectorHealthUrl, updater };
 }
 
-/** Everything on the disk that a host has before its updater starts, and what is added to the updater's environment. */
+/**
+ * Writes the files that a host needs before its updater starts. Returns the paths and the updater's extra environment.
+ */
 export async function prepareRealHost(options: RealHostOptions) {
   const { folder, software = demoSoftware(FIRST_VERSION) } = options;
   const paths: Paths = {
@@ -184,7 +186,7 @@ const metricsReader = (port: number | undefined): Change =>
         ],
       ];
 
-/** Everything in which this host differs from one with systemd and a machine of its own. */
+/** The edits to each enrollment file. They are needed because a demo host shares its machine and has no systemd. */
 function placesOf(options: Complete, { installDir, stateDir, storageDir }: Paths): Readonly<Record<string, Change>> {
   const { folder, name, ports, attributes, software } = options;
   const supervisorHealth = `127.0.0.1:${ports.supervisorHealth}`;
@@ -235,9 +237,9 @@ function placesOf(options: Complete, { installDir, stateDir, storageDir }: Paths
 
 export const opampOf = (serverUrl: string): string => `${serverUrl.replace(/^http/, "ws")}/v1/opamp`;
 
-// ---------------------------------------------------------------- looked at from outside
+// ---------------------------------------------------------------- Inspecting a host
 
-/** Which version directory `current` names. */
+/** The version that the `current` symlink points to. */
 export const currentVersion = async (host: Pick<RealHost, "installDir">): Promise<string> =>
   (await readlink(join(host.installDir, "current"))).split("/").at(-1) ?? "";
 

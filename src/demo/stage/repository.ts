@@ -9,7 +9,7 @@ import { failOnExitCode } from "../../git/local.ts";
 const EXAMPLE = fileURLToPath(new URL("../../../examples/quickstart/", import.meta.url));
 
 export type DemoRepository = {
-  /** What the server reads. */
+  /** The URL of the bare repository, which the server reads. */
   url: string;
   /** The working clone. */
   work: string;
@@ -20,7 +20,7 @@ export type DemoRepository = {
   revert(count: number): Promise<string>;
 };
 
-/** Opens the repository below `folder`; made from the example at the first time, left as it is afterwards. */
+/** Opens the repository in `folder`. The first call creates it from the example, and later calls leave it unchanged. */
 export async function openDemoRepository(folder: string): Promise<DemoRepository> {
   const bare = join(folder, "origin.git");
   const work = join(folder, "work");
@@ -81,7 +81,7 @@ function openGit(baseDir: string): SimpleGit {
   }).env(env);
 }
 
-/** Nothing of the user's own Git configuration: the demo must behave the same everywhere. */
+/** Ignores the user's Git configuration, so that the demo behaves the same everywhere. */
 const gitEnv = (): NodeJS.ProcessEnv => ({
   PATH: process.env["PATH"],
   HOME: "/nonexistent",

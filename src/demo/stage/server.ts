@@ -26,20 +26,20 @@ export type DemoServer = {
   configFile: string;
   /** Resolves when the API listens; throws as soon as a role exits. `aheadMs`: how far its clock is put forward. */
   start(aheadMs?: number, signal?: AbortSignal): Promise<Program>;
-  /** Resolves when the worker of that start is ready too; throws as soon as a role exits. */
+  /** Resolves when the worker of `program` is ready. Throws as soon as a role exits. */
   untilWorkerReady(program: Program, signal?: AbortSignal): Promise<void>;
-  /** Why a role of that start exited last, if one did. */
+  /** The reason for the latest exit of one of `program`'s roles. Undefined if none exited. */
   lastFailure(program: Program | undefined): string | undefined;
 };
 
-/** The environment of a program, and of what it starts, whose clock is put forward. */
+/** Environment variables that move the clock of a program and its children forward. */
 function clockAhead(ms: number): Record<string, string> {
   const given = process.env["NODE_OPTIONS"] ?? "";
   return { NODE_OPTIONS: `${given} --import=${CLOCK_AHEAD}`.trim(), MYRIARCH_CLOCK_AHEAD_MS: String(ms) };
 }
 const CLOCK_AHEAD = new URL("../clock-ahead.ts", import.meta.url).href;
 
-/** Three Node processes on a machine that may be busy. */
+/** Long, because three Node.js processes must start on a machine that may be busy. */
 const READY_MS = 180_000;
 
 /** Writes the configuration; nothing is started yet. */
@@ -70,7 +70,7 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
       // The depots stop right after the server, and the next start resumes replication.
       drainTimeout: "5s",
     },
-    // what examples/quickstart names; its executors serve fleets that have no hosts in the demo
+    // examples/quickstart refers to these secrets. Its executors serve fleets that have no hosts in the demo.
     executors: {
       secrets: [
         { file: "awx-token", urlPrefixes: ["https://awx.example.com/"] },

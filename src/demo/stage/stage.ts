@@ -31,7 +31,7 @@ import { prepareServer, type DemoServer, type ServerOptions } from "./server.ts"
 export type StageOptions = {
   dataDir: string;
   log: (line: string) => void;
-  /** Simulated hosts beside the two demo hosts. */
+  /** The number of simulated hosts, in addition to the two demo hosts. */
   simulated?: number;
   postgresMajor?: ServicesOptions["postgresMajor"];
   postgresSettings?: ServicesOptions["postgresSettings"];
@@ -39,11 +39,11 @@ export type StageOptions = {
   pollInterval?: ServerOptions["pollInterval"];
   /** Starts these hosts too, while the server's worker is still starting. */
   hosts?: HostOptions;
-  /** Runs beside the start of PostgreSQL and Temporal; the server starts after it. */
+  /** Runs while PostgreSQL and Temporal start. The server starts only after it has finished. */
   beforeServer?: (signal: AbortSignal) => Promise<void>;
   /** Changes the server's configuration file before the server starts. */
   configureServer?: (configFile: string) => Promise<void>;
-  /** Told when a start-up step begins. */
+  /** Called when a startup step begins. */
   step?: (title: string) => void;
   /** Aborting ends the start-up: what was started is stopped, and the abort's reason is thrown. */
   signal?: AbortSignal;
@@ -54,7 +54,7 @@ export type Stage = {
   credentials: Credentials;
   repository: DemoRepository;
   server: DemoServer;
-  /** Every process by name; a name that was restarted has its newest process. */
+  /** The processes by name. A restart replaces the entry. */
   programs: Map<string, Program>;
   depots: Depots;
   hosts: RealHost[];
@@ -64,7 +64,7 @@ export type Stage = {
 };
 
 const SIMULATED = 60;
-/** Hosts are let in a few at a time. */
+/** Long, because the server admits only a few hosts at a time. */
 const SIMULATOR_READY_MS = 180_000;
 const READY_MS_PER_HOST = 30;
 const now = (): Date => new Date();
@@ -114,7 +114,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   }
 }
 
-/** The server waits for an unreachable Temporal forever. */
+/** Fails early if the user's own Temporal is unreachable, because the server would wait for it forever. */
 async function checkOwnTemporal({ temporalAddress, temporalUiUrl }: Services): Promise<void> {
   // Without a port the SDK chooses one.
   if (temporalUiUrl !== undefined || !/^[^/]+:\d+$/.test(temporalAddress)) return;
@@ -123,7 +123,7 @@ async function checkOwnTemporal({ temporalAddress, temporalUiUrl }: Services): P
   });
 }
 
-/** Everything on the disk and in the database that the programs need. */
+/** Creates the files and database rows that the programs need. */
 async function prepare(
   services: Services,
   { pollInterval }: StageOptions,
@@ -192,7 +192,10 @@ export async function startHosts(stage: Stage, options: HostOptions = {}, signal
 const demoHostNames = (dataDir: string): string[] =>
   existsSync(join(dataDir, "hosts", "real-1")) ? ["real-1", "real-2"] : ["demo-1", "demo-2"];
 
-/** The tour waits this out for its bad release. A good release must start within it, also on a busy machine. */
+/**
+ * A trade-off: the tour waits this long for its bad release to fail, and a good release must start within it on a busy
+ * machine.
+ */
 const HEALTH_TIMEOUT = "20s";
 
 type DemoHostOptions = Pick<RealHostOptions, "signal" | "env" | "updaterScript"> & HostTimeouts;

@@ -1,4 +1,4 @@
-/** What the tour asks the server: over HTTP with a token, like any script. */
+/** The tour's API client. It uses HTTP with a token, like any user's script. */
 import { randomUUID } from "node:crypto";
 import type { z } from "zod";
 import type { agentDetail, agentPage } from "../../domain/api-schemas/agent.ts";
@@ -29,7 +29,7 @@ export type TourApi = {
 };
 
 const TIMEOUT_MS = 60_000;
-/** The server waits ten seconds for a worker each time. */
+/** Tries for a control that no worker answers. On each try, the server waits ten seconds. */
 const CONTROL_TRIES = 12;
 
 export function createTourApi(url: string, token: string): TourApi {

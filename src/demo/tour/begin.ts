@@ -4,7 +4,10 @@ import type { TourApi } from "./api.ts";
 import { createFacts } from "./facts.ts";
 import { finish, FLEET, hasStopped, setVersion, waitingWave } from "./parts.ts";
 
-/** The quickstart's own beginning: waits for the hosts, commits the fleet once, and (when asked) approves and waits. */
+/**
+ * Waits for the hosts, and commits the fleet if it is missing. With `toTheEnd`, also approves the rollout and waits for
+ * its success.
+ */
 export async function beginFleet(stage: Stage, api: TourApi, toTheEnd: boolean): Promise<void> {
   const facts = createFacts(
     () => undefined,

@@ -16,7 +16,7 @@ import {
 
 const FRAME = { distribution: "otelcol-contrib", choice: { list: ["0.161.0", "0.162.0"], default: "0.162.0" } };
 
-/** `n`: the resulting rollout. All hosts must run 0.162.0 beforehand. */
+/** `n` is the number of the rollout that this chapter starts. All hosts must run 0.162.0 beforehand. */
 export async function chooseVersion(tour: Tour, n: number): Promise<void> {
   const { facts, api } = tour;
   facts.chapter("Git allows two versions, a user chooses 0.161.0, and a host that was offline catches up");

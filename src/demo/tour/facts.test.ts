@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createFacts, FactFailed } from "./facts.ts";
 
-test("a fact that settles is asked again after a complaint or an error", async () => {
+test("settles() polls again after a complaint or an error", async () => {
   const answers = [() => "RUNNING", () => Promise.reject(new Error("no such file")), () => ""];
   const said: string[] = [];
   await createFacts(said.push.bind(said), () => 0).settles("closed", () => answers.shift()?.());
@@ -9,7 +9,7 @@ test("a fact that settles is asked again after a complaint or an error", async (
   expect(said).toEqual([expect.stringContaining("closed")]);
 });
 
-test("a fact that never settles fails with its last complaint", async () => {
+test("settles() times out with the last complaint", async () => {
   let nowMs = 0;
   const failing = createFacts(
     () => undefined,

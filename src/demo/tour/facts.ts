@@ -8,15 +8,15 @@ export class FactFailed extends Error {
 export type Facts = {
   /** Polls `look` until it returns a value. On timeout, reports the last observation. */
   until: <T>(name: string, look: () => Promise<T | undefined | false>, options?: UntilOptions) => Promise<T>;
-  /** Waits until there is no complaint. For all state that is written later than what the tour has just seen. */
+  /** Polls until there is no complaint. Use it for state that may be written after the event that the tour just saw. */
   settles(name: string, complaint: Complaint): Promise<void>;
-  /** Checks once. Only for the answer to a request, for final records, and for what must not have happened. */
+  /** Checks once. Use it only for responses, final records, and things that must not have happened. */
   check(name: string, complaint: Complaint): Promise<void>;
   chapter(title: string): void;
   /** Chapter titles with their seconds. */
   times(): { title: string; seconds: number }[];
 };
-/** What is wrong; undefined or empty means that the fact holds. */
+/** Returns what is wrong, or undefined or an empty string if the check passes. */
 type Complaint = () => Promise<string | undefined> | string | undefined;
 type UntilOptions = { withinMs?: number; seen?: () => Promise<string> | string; quiet?: boolean; againMs?: number };
 

@@ -1,4 +1,4 @@
-/** A demo host looked at from outside: files, the binary's own answer, and the processes that run. */
+/** Checks a demo host without asking the server: its files, its binary's version, and its processes. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
@@ -23,7 +23,7 @@ export async function hostComplaints(host: RealHost, version: string, byHand = f
   return wrong.map((text) => `${host.name}: ${text}`).join("; ");
 }
 
-/** The last line of what the active binary answers to `--version`. */
+/** The output of the active binary's `--version`. */
 export async function binaryVersion(host: Pick<RealHost, "installDir">): Promise<string> {
   // The demo binary is a script. Run it with this Node.js, not the one on PATH.
   const { stdout } = await run(process.execPath, [binaryPath(host), "--version"], { timeout: 10_000 });

@@ -1,4 +1,4 @@
-/** `kill -9` in the middle of the tour, and the starts after it. */
+/** Kills processes with SIGKILL during the tour, and restarts them. */
 import { openPool } from "../../store/database.ts";
 import { findProcesses, signalProcess } from "../../embedded/processes.ts";
 import { collectorsOf } from "./host-facts.ts";

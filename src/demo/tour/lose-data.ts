@@ -5,7 +5,7 @@ import type { agentFlow } from "../../domain/api-schemas/data-flow.ts";
 import { editYaml } from "../stage/repository.ts";
 import { describeRollout, FLEET, FLEET_FILE, rolloutCount, type Tour } from "./parts.ts";
 
-/** `n`: the resulting rollout. The repository is restored afterwards. */
+/** `n` is the number of the rollout that this chapter starts. The repository is restored afterwards. */
 export async function loseData(tour: Tour, n: number): Promise<void> {
   const { facts, api, stage } = tour;
   facts.chapter("A filter drops every metric: the collector is healthy, but the data flow gate stops it at the canary");

@@ -4,7 +4,7 @@ import type { Context } from "../../command.ts";
 import { shortTime, table } from "../../output/print.ts";
 import { rightsText } from "../../../domain/access/rights.ts";
 
-/** `myrctl sessions list|end`: who is signed in by a browser. Needs the role admin. */
+/** `myrctl sessions list|end`: manages web UI sessions. Needs the admin role. */
 export function addSessions(program: Command, context: Context): void {
   const group = program.command("sessions").description("List and end web UI sessions");
   group

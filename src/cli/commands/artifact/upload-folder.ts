@@ -11,9 +11,9 @@ import { UsageError } from "../../usage-error.ts";
 export type ReleaseFolder = {
   distribution: string;
   version: string;
-  /** With the names that the server stores them under. */
+  /** The archives, under the names that the server uses. */
   files: DescribedFile[];
-  /** Each file's name in the folder. */
+  /** Maps each archive's name on the server to its name in the folder. */
   localNames: ReadonlyMap<string, string>;
 };
 
@@ -21,8 +21,8 @@ const ARCHIVE = ".tar.gz";
 const BESIDE = [".sha256", ".sigstore.json"] as const;
 
 /**
- * Reads a folder, of one distribution only when one is named. Throws `UsageError` with everything that is missing or
- * does not fit together, by file name. With `archivePath`, archives may also have the names of the distribution's source.
+ * Reads the release in a folder, limited to `distribution` if that is given. With `archivePath`, archives may also be
+ * named as at the distribution's source. Throws a `UsageError` that lists every missing or inconsistent file.
  */
 export async function readReleaseFolder(
   folder: string,
@@ -58,7 +58,7 @@ export async function readReleaseFolder(
   return { distribution: release.distribution, version: release.version, files, localNames };
 }
 
-/** Local names by stored name, also of archives that have only their checksum file or bundle in the folder. */
+/** Maps names on the server to local names. Includes a missing archive if its checksum file or bundle is present. */
 function archivesOf(names: readonly string[], distribution?: string, archivePath?: string): Map<string, string> {
   const found = new Map<string, string>();
   for (const name of names.toSorted()) {

@@ -17,7 +17,7 @@ type Apis = { api: Api; patient: Api };
 /** An interruption loses at most one chunk. Proxies must accept bodies of this size. */
 const PIECE_BYTES = 8 * 1024 ** 2;
 const PIECE_TIMEOUT_MS = 10 * 60_000;
-/** Consecutive attempts without progress. */
+/** The upload fails after this many consecutive attempts without progress. */
 const TRIES = 6;
 const FIRST_WAIT_MS = 500;
 
@@ -44,7 +44,7 @@ export function addUpload(program: Command, context: Context): void {
   addDelete(artifacts, context);
 }
 
-/** Undefined for a distribution that is not declared. A server of release 0.1.0 lacks the route and declares none. */
+/** Undefined if the distribution is not declared, or if the server (0.1.0) lacks the route. */
 async function archivePathOf(api: Api, distribution: string): Promise<string | undefined> {
   try {
     const { items } = await answered(api.GET("/api/v1/distributions"));

@@ -12,14 +12,14 @@ type Place = {
   command: Command;
   /** Words that are neither commands nor options. */
   operands: string[];
-  /** The option whose value the last word is. */
+  /** Set if the word being completed is the value of this option. */
   option: Option | undefined;
 };
 
 /** Short, because the user is waiting at the prompt. */
 const SERVER_MS = 1_500;
 
-/** Candidates for the last of `words`, which follow the program's name; only those that begin with it. */
+/** Returns the candidates that start with the last word. `words` excludes the program's name. */
 export async function complete(program: Command, words: readonly string[], context: Context): Promise<Candidate[]> {
   const last = words.at(-1) ?? "";
   const place = placeOf(program, words.slice(0, -1));

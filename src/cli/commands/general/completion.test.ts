@@ -33,7 +33,7 @@ test.each([
   [["pause", ""], []],
   [["nonsense", ""], []],
   [["__comp"], []],
-])("%j → %j", async (words, found) => {
+])("completing %j offers %j", async (words, found) => {
   expect(await completed(...words)).toEqual(found);
 });
 
@@ -42,7 +42,7 @@ test("every completion has a help line", async () => {
   for (const line of out.trimEnd().split("\n")) expect(line).toMatch(/^[a-z-]+\t\S/);
 });
 
-test("bash hands over the words up to the cursor, and takes the candidates", async () => {
+test("the bash script passes the words up to the cursor to myrctl, and offers its candidates", async () => {
   const folder = await mkdtemp(join(tmpdir(), "completion-"));
   try {
     const { out: script } = await myrctl(["completion", "bash"]);

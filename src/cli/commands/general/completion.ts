@@ -42,7 +42,6 @@ To enable completion:
   zsh    source <(myrctl completion zsh)             in ~/.zshrc, after compinit
   fish   myrctl completion fish > ~/.config/fish/completions/myrctl.fish`;
 
-/** Adds the commands to `program`, whose commands they complete. */
 export function addCompletion(program: Command, context: Context): void {
   program
     .command("completion")

@@ -17,7 +17,7 @@ Examples:
   myrctl config use-context prod
   myrctl --context lab get rollouts`;
 
-/** Adds the commands to `program`, whose options name server, token file and CA. */
+/** `set-context` takes the server, token file and CA file from the global options of `program`. */
 export function addConfig(program: Command, context: Context): void {
   const config = program
     .command("config")

@@ -19,7 +19,7 @@ import { limited } from "../../limited.ts";
 export type Kind = {
   /** The plural, the singular, then aliases. */
   names: readonly [plural: string, singular: string, ...short: string[]];
-  /** Prints all, or the one of that name as a row. */
+  /** Prints a table of all resources, or of the named one. */
   get: (context: Context, name: string | undefined, max: number) => Promise<void>;
   /** Prints the details of one resource. Absent if its row already shows everything. */
   describe?: (context: Context, name: string) => Promise<void>;
@@ -34,7 +34,7 @@ type Listed<T> = {
   nameOf: (row: T) => string;
   /** Aliases of a row. */
   alsoNamed?: (row: T) => readonly string[];
-  /** Chooses between rows of one name. */
+  /** Picks one row if several have the same name. */
   choose?: (context: Context, name: string, rows: readonly T[]) => T;
   columns: readonly Column<T>[];
   /** Replaces `columns` for a single row. */
@@ -44,7 +44,7 @@ type Listed<T> = {
   none: string;
 };
 
-/** A lookup by name searches all rows. */
+/** The row limit for a lookup by name, which must search all rows. */
 const ALL = 1_000_000;
 const COMPLETED = 500;
 
@@ -153,7 +153,7 @@ export const KINDS: readonly Kind[] = [
   }),
 ];
 
-/** Throws `UsageError` with the valid kinds. */
+/** For an unknown kind, throws a `UsageError` that lists the valid ones. */
 export function kindOf(text: string, kinds: readonly Kind[] = KINDS): Kind {
   const found = kinds.find(({ names }) => names.includes(text.toLowerCase()));
   if (found !== undefined) return found;

@@ -59,7 +59,7 @@ async function runPlan(context: Context, revision: string | undefined, options: 
     plan = await answered((await context.api(PREVIEW_TIMEOUT_MS)).POST("/api/v1/gitops/preview", { body }));
     if (plan.valid) plan = { ...plan, forecast: await forecast(plan) };
   } catch (error) {
-    // Reviewers must not take the plan of an earlier commit for this one.
+    // Replace the comment, so that reviewers do not mistake an earlier commit's plan for this one's.
     if (pull !== undefined) await postComment(context, pull, key, () => failureMarkdown(commit));
     throw error;
   }

@@ -74,7 +74,7 @@ type AgentFilter = {
   view?: "no_collector" | "not_delivering" | "not_receiving";
 };
 
-/** Agents of a kind, by host name; at most `max`. */
+/** Reads at most `max` agents of one kind, sorted by host name. */
 function readAgents(api: Api, kind: Schemas["Agent"]["kind"], filter: AgentFilter, max: number) {
   const limit = Math.min(max, 500);
   return everyPage(
@@ -113,7 +113,7 @@ const WATCHED_COLUMNS: Column<Schemas["Agent"]>[] = [
   ["STATE", (it) => stateWord(it)],
   ["LAST SEEN", (it) => shortTime(it.lastSeenAt)],
 ];
-/** Watched hosts that a list of collectors also shows. */
+/** The maximum number of watched hosts shown below a list of collectors. */
 const MAX_WATCHED = 20;
 export const NO_AGENTS = "No agents found.";
 
@@ -136,7 +136,7 @@ export async function listAgents(context: Context, options: ListOptions): Promis
     return;
   }
   const rows = await limited(context, max, (count) => readAgents(api, kind, filter, count));
-  // Programs get the kind that they asked for. People also see the hosts that a list of collectors would hide.
+  // JSON and YAML contain only the requested kind. The table also shows watched hosts and hosts without a collector.
   const hosts =
     kind === "collector" && version === undefined && filter.view === undefined
       ? await readNewHosts().catch(noneIfRefused)
@@ -178,7 +178,7 @@ export async function readNamedAgents(api: Api, max: number, name?: string): Pro
 export const columnsOfAgent = ({ kind }: Schemas["Agent"]): Column<Schemas["Agent"]>[] =>
   kind === "updater" ? NEW_HOST_COLUMNS : kind === "watched" ? WATCHED_COLUMNS : AGENT_COLUMNS;
 
-/** An older server does not know the view or the kind. */
+/** Returns no rows if an older server rejects the view or the kind. */
 function noneIfRefused(error: unknown): never[] {
   if (error instanceof ApiProblem && error.problem.code === "invalid_request") return [];
   throw error;

@@ -9,7 +9,7 @@ type Agent = Schemas["Agent"];
 type Detail = Schemas["AgentDetail"];
 type Config = Schemas["AgentConfig"];
 
-/** `incompatible` for configurations, `drift` for what runs. */
+/** The state of the agent's remote configuration, plus "drift" if the collector runs something else. */
 export const configWord = ({ remoteConfig: { state, drift } }: Agent): string =>
   state === "applied" && drift !== null && drift.length > 0 ? "applied, drift" : state;
 

@@ -24,7 +24,7 @@ async function credentialOf(context: Context, host: string): Promise<string> {
   const { items } = await answered(api.GET("/api/v1/host-credentials", { params: { query: { host } } }));
   const valid = items.filter(({ revokedAt }) => revokedAt === null);
   const found = valid[0] ?? items[0];
-  // A credential that the host has left behind would be revoked without cutting the host off.
+  // If the host now uses a shared token, revoking its old credential would not cut it off.
   if (found === undefined || (await isSharing(context, host)))
     throw new UsageError(
       `${host} has no credential of its own. If it uses a shared token, run myrctl tokens close, then myrctl hosts delete`,

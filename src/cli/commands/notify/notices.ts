@@ -55,7 +55,7 @@ export async function readNotices(api: Api, { state, kind }: ListOptions): Promi
   return { items, ...checks };
 }
 
-/** Without this line, an empty list could also mean that the check failed. */
+/** Describes the last check for new releases. Without it, an empty list of notices could hide a failed check. */
 function lastLook(discovery: Page["discovery"]): string {
   if (discovery === null) return "The server has not checked for new releases yet.";
   const { source, checkedAt, newest, error } = discovery;

@@ -57,7 +57,7 @@ export function addNotifications(program: Command, context: Context): void {
 }
 
 type Kind = Notification["kind"];
-/** Newest first; at most `max`. */
+/** Reads at most `max` notifications, newest first. */
 export function readNotifications(api: Api, kind: Kind | undefined, max: number): Promise<Notification[]> {
   const limit = Math.min(max, 500);
   return everyPage(

@@ -1,4 +1,6 @@
-/** `myrctl approve|pause|resume|retry|rollback|abort|promote|skip-window`, and the same below `rollouts`. */
+/**
+ * `myrctl approve|pause|resume|retry|rollback|abort|promote|skip-window`, both at the top level and under `rollouts`.
+ */
 import { Option, type Command } from "commander";
 import { CONTROL_NAMES, type ControlName } from "../../../domain/api-schemas/rollout.ts";
 import type { Context } from "../../command.ts";
@@ -73,11 +75,11 @@ const DETAILS: Partial<Record<ControlName, string>> = {
     "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
 };
 
-/** Says whether the updated hosts deliver data and match the forecast, and approves the wave. */
+/** Prints whether the updated hosts deliver data and match the forecast, then approves the wave. */
 async function approve(context: Context, name: string, options: ControlOptions): Promise<void> {
   const path = rolloutPath(name);
   const api = await context.api();
-  // If this fails, the control fails too, and with the better message.
+  // Ignore an error here: the approval below would fail too, with a better message.
   const rollout = await answered(api.GET("/api/v1/rollouts/{fleet}/{n}", { params: { path } })).catch(() => undefined);
   const say = (line: string): void => context.io[context.format() === "table" ? "out" : "err"](plain(line));
   const delivery = rollout?.delivery;

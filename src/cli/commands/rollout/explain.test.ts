@@ -114,10 +114,10 @@ const ANSWER: z.output<typeof explanation> = {
   because: [{ what: "Kind: collector", why: "it accepts remote configuration" }],
 };
 
-test("explain agent: from what runs back to artifact, signer, rollout, commit and object", () =>
+test("explain agent traces the running version to its artifact, signer, rollout, commit and Git object", () =>
   golden("explain-whole", explanationText(ANSWER)));
 
-test("explain agent: a host whose state was not installed by Myriarch", () => {
+test("explain agent reports a state that Myriarch did not install", () => {
   const facts: WalkFacts = { ...FACTS, artifact: null, broughtVersion: null, broughtConfig: null, configHash: null };
   const answer: typeof ANSWER = {
     ...ANSWER,
@@ -132,7 +132,7 @@ test("explain agent: a host whose state was not installed by Myriarch", () => {
   return golden("explain-foreign", explanationText(answer));
 });
 
-test("explain agent: an archive that is not verified, revoked, and whose revision is gone", () => {
+test("explain agent reports an unverified archive, a revoked release and a pruned revision", () => {
   const artifact = {
     ...FACTS.artifact,
     fileName: "a.tar.gz",
@@ -167,7 +167,7 @@ test("explain agent: an archive that is not verified, revoked, and whose revisio
   `);
 });
 
-test("a contested host name takes no labels of the inventory, and a secret among labels is masked", () => {
+test("a host name that two agents claim gets no inventory labels, and a secret label is masked", () => {
   const clone = { ...AGENT, uid: "0190a000-0000-7000-8000-000000000008" };
   const trail = trailOf(SNAPSHOT, "edge", AGENT, [clone]);
   expect(trail?.inventory).toBeNull();
@@ -176,7 +176,7 @@ test("a contested host name takes no labels of the inventory, and a secret among
   expect(trailOf(SNAPSHOT, "elsewhere", AGENT, [])).toBeUndefined();
 });
 
-test("control characters of a host never reach a terminal", () => {
+test("control characters in text from a host never reach the terminal", () => {
   const says = "edge-7 failed: \u001b[2Jgone";
   expect(
     explanationText({ ...ANSWER, says, version: [{ step: "running", says }], because: [{ what: says, why: says }] }),
@@ -185,7 +185,7 @@ test("control characters of a host never reach a terminal", () => {
 
 test.each<[string, HostAttempt[], number | undefined]>([
   [
-    "in flight before anything else",
+    "an attempt in flight wins over a pending one",
     [
       { ...ATTEMPT, n: 8, phase: "pending", finishedMs: null, state: "running" },
       { ...ATTEMPT, n: 6, phase: "offered", finishedMs: null },
@@ -193,21 +193,21 @@ test.each<[string, HostAttempt[], number | undefined]>([
     6,
   ],
   [
-    "waiting in a rollout that goes on, before a later end",
+    "a pending attempt of an unfinished rollout wins over a newer finished attempt",
     [{ ...ATTEMPT, n: 8, phase: "pending", finishedMs: null, state: "paused", sinceMs: 0 }, ATTEMPT],
     8,
   ],
   [
-    "left behind, before an older end",
+    "a pending attempt of a finished rollout wins over an older finished attempt",
     [{ ...ATTEMPT, n: 8, phase: "pending", finishedMs: null, sinceMs: ATTEMPT.sinceMs + 1 }, ATTEMPT],
     8,
   ],
   [
-    "an end, before an older rollout that left it behind",
+    "a finished attempt wins over an older pending attempt of a finished rollout",
     [{ ...ATTEMPT, n: 6, phase: "pending", finishedMs: null, sinceMs: 0 }, ATTEMPT],
     7,
   ],
-  ["none", [], undefined],
+  ["there is none without attempts", [], undefined],
 ])("the current attempt: %s", (_, attempts, n) => expect(currentAttempt(attempts)?.n).toBe(n));
 
 test("a state is attributed to the newest attempt that reached it, never a reverted or unoffered one", () => {

@@ -64,7 +64,7 @@ test.each([
   expect(await run(`${name} --dry-run`)).toMatchObject({ code: 1, out: mentioning("it is a revert") });
 });
 
-test.each(["demo", "demo/1"])("the JSON of %s is the answer alone", async (name) => {
+test.each(["demo", "demo/1"])("rollback %s -o json prints only the server's response", async (name) => {
   expect(JSON.parse((await run(`${name} --reason bad -o json`)).out)).toEqual(ANSWER);
 });
 
@@ -75,6 +75,6 @@ test.each(["demo", "demo/1"])("%s is rolled back although the preview fails", as
 });
 
 test.each(["demo", "demo/1 --to 1 --reason bad", "demo --to last --reason bad", "demo/ --reason bad"])(
-  "%s is wrong usage, and sends nothing",
+  "rollback %s is a usage error, and sends no request",
   async (line) => expect([(await run(line)).code, requests]).toEqual([2, []]),
 );

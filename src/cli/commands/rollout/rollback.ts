@@ -1,4 +1,4 @@
-/** `myrctl rollback FLEET[/N]`: the preview, then the control. */
+/** `myrctl rollback FLEET[/N]`: prints the preview, then sends the rollback. */
 import { Option, type Command } from "commander";
 import { answered, type Api, type Schemas } from "../../../client/client.ts";
 import { plural } from "../../../domain/plural.ts";
@@ -14,7 +14,7 @@ type Preview = Schemas["RollbackPreview"];
 type Options = ControlOptions & { to?: string; dryRun?: boolean };
 type Subject = { fleet: string; n: number } | { fleet: string; query: { to?: number } };
 
-/** Offers of the bad change continue while the preview loads. */
+/** Limits the wait for the preview, because the bad change keeps rolling out meanwhile. */
 const PREVIEW_MS = 10_000;
 
 export const asRollback = (command: Command, context: Context): Command =>

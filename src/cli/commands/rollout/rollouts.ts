@@ -47,7 +47,7 @@ export function addRollouts(program: Command, context: Context): void {
   addWatch(rollouts, program, context);
 }
 
-/** Newest first; at most `max`. */
+/** Reads at most `max` rollouts, newest first. */
 export function readRollouts(api: Api, fleet: string | undefined, max: number): Promise<Schemas["RolloutSummary"][]> {
   const limit = Math.min(max, 200);
   return everyPage(

@@ -138,14 +138,14 @@ const look = (over: Partial<Look> = {}): Look => ({
 });
 const golden = (name: string, text: string) => expect(`${text}\n`).toMatchFileSnapshot(`../../golden/${name}.txt`);
 
-test("a paused rollout on a wide terminal", async () => {
+test("draws a paused rollout on a wide terminal", async () => {
   await golden("watch-wide", frame(rollout(), LIVE, look()).join("\n"));
 });
-test("the same at 60 columns without Unicode, while the server is unreachable", async () => {
+test("draws a paused rollout at 60 columns without Unicode, while the server is unreachable", async () => {
   const away: Freshness = { is: false, since: "2026-11-29T02:14:07.000Z", why: "the server ended the stream" };
   await golden("watch-narrow", frame(rollout(), away, look({ columns: 60, isUnicode: false })).join("\n"));
 });
-test("lines of a log", async () => {
+test("formats a rollout as one log line", async () => {
   await golden(
     "watch-log",
     [rollout(), rollout({ state: "preparing", wave: null, next: null })].map((it) => logLine(it, LIVE.at)).join("\n"),
@@ -183,13 +183,13 @@ test.each([
   [{ succeeded: 1 }, 1, "████████"],
   [{ succeeded: 1, pending: 9_999 }, 10_000, "█·······"],
   [{ succeeded: 9_998, failed: 1, offered: 1 }, 10_000, "▒✕"],
-])("%j of %i: every nonzero count gets a cell", (of, all, shows) => {
+])("the progress bar for %j of %i hosts gives every nonzero count a cell", (of, all, shows) => {
   const drawn = bar(countHosts({ counts: of }), all, true);
   expect(drawn).toHaveLength(24);
   expect(drawn).toContain(shows);
 });
 
-/** A server that answers these, one after the other. */
+/** A fake API that returns these responses in order. */
 const answering = (...answers: (Rollout | Error)[]): Api => {
   const GET = async () => {
     const next = answers.shift();
@@ -245,7 +245,7 @@ test.each<[RolloutState, number]>([
   ["aborted", 11],
   ["rolled_back", 12],
   ["superseded", 13],
-])("%s ends with %i", async (state, code) => {
+])("watching a rollout that ends as %s exits with code %i", async (state, code) => {
   const { view, log } = seen();
   const api = answering(at("running"), at(state));
   expect(await watch({ api, path, news: told({ kind: "live" }, CHANGE), view, until: [] })).toBe(code);

@@ -112,7 +112,7 @@ async function read(api: Api, path: Watched["path"]): Promise<{ rollout: Rollout
   const call = api.GET("/api/v1/rollouts/{fleet}/{n}", { params: { path } });
   const rollout = await answered(call);
   const { response } = await call;
-  // the server's clock, not ours
+  // Use the server's clock, because the local one may differ.
   const date = new Date(response.headers.get("date") ?? Date.now());
   return { rollout, now: date.toISOString() };
 }
@@ -139,7 +139,7 @@ function documents(format: "json" | "yaml", { io }: Context): View {
   };
 }
 
-/** For logs: a line for each step. */
+/** The view for logs: prints one line for each step of the rollout. */
 export function lines(out: (text: string) => void, err: (text: string) => void): View {
   let step = "";
   let isAway = false;
@@ -158,7 +158,7 @@ export function lines(out: (text: string) => void, err: (text: string) => void):
   };
 }
 
-/** For a terminal: the frame is drawn over the one before; the last one stays. */
+/** The view for a terminal: each frame overwrites the previous one, and the last frame stays on screen. */
 export function screen(out: (text: string) => void, look: () => Look): View {
   let height = 0;
   let last: Rollout | undefined;

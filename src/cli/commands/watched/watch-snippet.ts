@@ -64,7 +64,7 @@ async function printSnippet(context: Context, options: Options, globals: Globals
     reportsRaw: options.rawConfig === true,
     server: await serverOf(api, globals, context),
   };
-  // Refuses before a token exists, so that a failure leaves no unused one.
+  // Validate the request before creating the token, so that a failure leaves no unused token.
   watchSnippet(request);
   const name = options.name ?? defaultName();
   const { token, id } =
@@ -97,7 +97,7 @@ async function readFiles(files: readonly string[], context: Context): Promise<In
   const read = async (file: string): Promise<Input> => {
     if (file !== "-") return { label: file, text: await readText(file.replace(/^file:/, "")) };
     const text = await context.input();
-    // The command before the pipe has failed, and empty values would mean the chart's defaults.
+    // Empty input usually means that the piped command failed. It must not be read as the chart's default values.
     if (text.trim() === "") throw new Error("standard input is empty");
     return { label: "standard input", text };
   };
@@ -128,12 +128,15 @@ async function readGivenToken({
   );
 }
 
-/** Behind a proxy the server does not know its CA, so the one that myrctl trusts for the same address is used. */
+/**
+ * The server's URL and CA for the snippet. A server behind a proxy does not know its CA, so this falls back to the CA
+ * that myrctl trusts for the same address.
+ */
 async function serverOf(api: Api, globals: Globals, { env }: Context): Promise<SnippetRequest["server"]> {
   const { server: url, ca } = (await answered(api.GET("/api/v1/tokens/enrollment/snippet"))).enroll;
   const own = await findConnection(globals, env);
   if (ca !== undefined || own.ca === undefined || own.server !== new URL(url).origin) return { url, ca };
-  // The file could also hold a private key.
+  // Copy only the certificates, because the file could also contain a private key.
   const certificates = own.ca.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return { url, ca: `${certificates.join("\n")}\n`, mayBePublic: true };
 }

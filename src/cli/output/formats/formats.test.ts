@@ -11,7 +11,10 @@ const file = (path: string, text: string, mode = "100644"): RepositoryFile => {
   return { path, mode, size: bytes.length, ...(mode === "100644" && { bytes }) };
 };
 const HEAD = "apiVersion: myriarch.dev/v1alpha1\n";
-/** All that is special to XML, URIs and workflow commands; wide and combining characters; a link. */
+/**
+ * The fixtures cover characters that XML, URIs and GitHub commands must escape, wide and combining characters, and a
+ * symlink.
+ */
 const ODD = "fleets/a b%ü.yaml";
 const FILES = [
   file("blueprints/base.yaml", `${HEAD}kind: Blueprint\nmetadata: {name: base}\nspec: {config: {a: {password: x}}}\n`),
@@ -23,7 +26,7 @@ const FILES = [
   file("fleets/link.yaml", "", "120000"),
   file("policies/fine.yaml", `${HEAD}kind: RolloutPolicy\nmetadata: {name: fine}\nspec: {}\n`),
 ];
-/** Written down, so that what validation says may change. */
+/** Issues are built by hand, so that changes to the validator's messages do not break these tests. */
 const issue = (code: IssueCode, path: string, [line, column]: [number, number], more: Partial<Issue>): Issue => ({
   code,
   severity: ISSUE_CODES[code].severity,
@@ -67,7 +70,7 @@ const plain = { paint: (_: string, text: string) => text, version: "1.2.3" };
 const printed = (format: ValidateFormat, issues: readonly Issue[] = ISSUES, more: Partial<Report> = {}): string =>
   formatReport(format, reportOn(issues, more), plain);
 
-/** Without the texts of the catalogue, which other tests look at. */
+/** Removes the advice texts of `ISSUE_CODES`, which other tests cover. */
 const withoutCatalogue = (text: string): string =>
   Object.entries(ISSUE_CODES)
     .reduce((left, [code, { todo }]) => left.replaceAll(todo, `(what to do about ${code})`), text)
@@ -78,7 +81,7 @@ test.each(VALIDATE_FORMATS)("%s matches its golden file", async (format) => {
 });
 
 test.each(VALIDATE_FORMATS)("%s: prints no control characters except line breaks", (format) => {
-  // oxlint-disable-next-line no-control-regex -- exactly those are looked for
+  // oxlint-disable-next-line no-control-regex -- the test searches for control characters
   expect(printed(format)).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202e]/);
 });
 
@@ -87,7 +90,7 @@ describe("text", () => {
     const lines = printed("text").split("\n");
     const at = lines.findIndex((line) => line.includes("日本語"));
     const before = lines[at]?.slice(0, lines[at].indexOf("lable")) ?? "";
-    // three characters of two columns; an emoji of four code units in two; a mark of none
+    // Three CJK characters take 2 columns each, the emoji's 4 code units take 2, and the combining mark takes 0.
     expect(lines[at + 1]?.indexOf("^")).toBe(before.length + 3 - 2 - 1);
     expect(lines[at + 1]?.replaceAll(" ", "")).toBe("|^^^^^");
   });
@@ -109,7 +112,7 @@ describe("text", () => {
     expect(shown.length).toBeLessThan(140);
     expect(shown.indexOf("lable")).toBe(lines[lines.indexOf(shown) + 1]?.indexOf("^"));
   });
-  test("warnings alone are valid, and invalid when they are errors too", () => {
+  test("a report with only warnings is valid, but invalid with --strict", () => {
     const warned = ISSUES.slice(1, 2);
     expect(printed("text", warned)).toMatch(/^valid: 4 objects, 0 errors, 1 warning$/m);
     expect(printed("text", warned, { strict: true })).toMatch(/^invalid: 0 errors, 1 warning in 1 file \(--strict/m);
@@ -149,7 +152,7 @@ test("sarif has what SARIF 2.1.0 requires, and every result's rule", () => {
   });
   const place = required({
     physicalLocation: required({
-      // a URI reference, relative
+      // A relative URI reference.
       artifactLocation: required({ uri: { type: "string", pattern: "^(?!/)[A-Za-z0-9_.~%!*'()/-]+$" } }),
       region: required({ startLine: whole, startColumn: whole }),
     }),
@@ -193,7 +196,7 @@ describe("junit", () => {
     expect(counts).toEqual(["5", "3", "5", "3"]);
     expect(attributes).toContainEqual(["name", `deploy/${ODD}`]);
   });
-  test("warnings fail a case when they are asked to", () => {
+  test("warnings fail a test case only with --strict", () => {
     const warned = ISSUES.filter((it) => !isBlocking(it));
     expect(parseXml(printed("junit", warned)).elements).not.toContain("failure");
     expect(parseXml(printed("junit", warned)).elements).toContain("system-out");
@@ -201,7 +204,7 @@ describe("junit", () => {
   });
 });
 
-/** A strict reader of the XML that we write: throws when it is not well-formed. */
+/** A strict parser for the subset of XML that myrctl writes. Throws if the text is not well-formed. */
 function parseXml(text: string): { elements: string[]; attributes: [string, string][] } {
   const ATTRIBUTE = /\s+([\w:-]+)="((?:[^<&"]|&(?:amp|lt|gt|quot|apos);)*)"/y;
   const TEXT = /(?:[^<&]|&(?:amp|lt|gt|quot|apos);)+/y;

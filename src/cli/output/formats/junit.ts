@@ -38,7 +38,7 @@ function testcase(file: string, issues: readonly Issue[], isFailure: (issue: Iss
     ...(first === undefined
       ? []
       : [
-          // one failure per case: readers take the first only
+          // One <failure> per test case, because CI systems read only the first.
           `      <failure type="${first.code}" message="${escapeXml(messageOf(first))}${more(failed.length)}">${lines(failed)}</failure>`,
         ]),
     ...(noted.length === 0 ? [] : [`      <system-out>${lines(noted)}</system-out>`]),
@@ -50,10 +50,10 @@ const more = (failures: number): string => (failures > 1 ? ` (and ${failures - 1
 
 const ENTITIES: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&apos;" };
 
-/** XML 1.0 has no way to write most control characters: they are replaced. */
+/** Also replaces control characters, because XML 1.0 cannot represent most of them. */
 export const escapeXml = (text: string): string =>
   markInvisible(text)
     .toWellFormed()
-    // oxlint-disable-next-line no-control-regex -- exactly those are replaced
+    // oxlint-disable-next-line no-control-regex -- the pattern must match control characters
     .replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\ufffe\uffff]/g, "\uFFFD")
     .replaceAll(/[&<>"']/g, (char) => ENTITIES[char] ?? char);

@@ -22,13 +22,13 @@ export const isFailing = (issue: Issue, { strict, failOn = [] }: Report): boolea
 
 export const isValid = (report: Report): boolean => !report.issues.some((issue) => isFailing(issue, report));
 
-/** `Fleet/demo: spec.version`, as far as the issue says so. */
+/** The issue's object and path, such as `Fleet/demo: spec.version`. Parts that the issue lacks are left out. */
 export const subjectOf = ({ kind, name, path }: Issue): string => {
   const object = kind === undefined ? "" : name === undefined ? kind : `${kind}/${name}`;
   return [object, path].filter((part) => part !== "").join(": ");
 };
 
-/** The message in one line, with its place in the object and the hint, fit for a terminal. */
+/** The issue's path, message and hint on one line, safe to print in a terminal. */
 export const messageOf = (issue: Issue): string => {
   const { path, message, hint } = issue;
   return visible(`${path === "" ? "" : `${path}: `}${message}${hint === undefined ? "" : ` (${hint})`}`);
@@ -36,7 +36,7 @@ export const messageOf = (issue: Issue): string => {
 
 export const jsonText = (value: unknown): string => safeJson(value, 2);
 
-/** The last line for people. */
+/** The summary line at the end of a report. */
 export function summaryOf(report: Report): string {
   const errors = report.issues.filter(isBlocking).length;
   const warnings = report.issues.length - errors;

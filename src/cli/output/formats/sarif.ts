@@ -1,10 +1,10 @@
-/** SARIF 2.1.0: one run, the catalogue of codes as its rules. */
+/** The validation report as SARIF 2.1.0: one run, with a rule for each issue code. */
 import { ISSUE_CODES, type Issue, type IssueCode } from "../../../domain/gitops/issue-codes.ts";
 import { fingerprintsOf, jsonText, messageOf, type Report } from "./report.ts";
 
 const CODES = Object.keys(ISSUE_CODES) as IssueCode[];
 
-/** The document; `version` is myrctl's. */
+/** `version` is the version of myrctl. */
 export function sarifOf(report: Report, version: string): string {
   const fingerprints = fingerprintsOf(report);
   const { git } = report.revision;
@@ -35,7 +35,7 @@ function ruleOf(code: IssueCode): object {
 
 function resultOf(report: Report, issue: Issue, fingerprint: string): object {
   const { code, severity, kind, name, line, column } = issue;
-  // a URI reference: each part of the path is encoded
+  // SARIF requires a URI reference, so encode each path segment.
   const uri = report.revision.rooted(issue.file).split("/").map(encodeURIComponent).join("/");
   return {
     ruleId: code,

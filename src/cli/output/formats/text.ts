@@ -1,4 +1,4 @@
-/** For people: grouped by file, each issue with its source line and a caret, the hint, and what to do. */
+/** The validation report as text, grouped by file. Each issue has its source line, a caret, a hint and a fix. */
 import { ISSUE_CODES, type Issue } from "../../../domain/gitops/issue-codes.ts";
 import { withBase } from "../../../domain/gitops/repository-files.ts";
 import { isBlocking } from "../../../domain/gitops/validate.ts";
@@ -41,7 +41,10 @@ function issueText(issue: Issue, lines: readonly MaskedLine[], gutter: number, p
   ].join("\n");
 }
 
-/** The source line with a caret under the place; nothing for files that are not text here (links, missing ones). */
+/**
+ * The source line, with carets under the issue's position. Empty if there is no text, as for a symlink or a missing
+ * file.
+ */
 function excerpt(lines: readonly MaskedLine[], { line, column }: Issue, gutter: number, paint: Paint): string[] {
   const source = lines[line - 1];
   if (source === undefined || source.text.trim() === "") return [];
@@ -62,12 +65,12 @@ function excerpt(lines: readonly MaskedLine[], { line, column }: Issue, gutter: 
   ];
 }
 const WIDTH = 120;
-/** A terminal's tab stops depend on what stands before the line; a fixed width keeps the caret right. */
+/** Replaces tabs, whose width in a terminal depends on their column, so that the caret lines up. */
 const TAB = "    ";
 /** What the caret underlines: the word or the quoted text at the place. */
 const WORD = /^(?:"[^"]*"|'[^']*'|[\p{L}\p{N}_./$-]+)/u;
 
-/** From the bytes that were validated: nothing is read again, no link is followed. */
+/** The file's masked lines. They come from the validated bytes, so no file is read again and no symlink is followed. */
 function linesOf({ revision }: Report, file: string, flows: Flows): MaskedLine[] {
   const found = revision.files.find(({ path }) => withBase(revision.limits, path) === file);
   if (found?.bytes === undefined) return [];
