@@ -1,4 +1,4 @@
-/** The loop of an activity that checks the database again and again: once a second while anything changes, else less often. */
+/** The polling loop of an activity: once a second while anything changes, and less often when idle. */
 import { Context } from "@temporalio/activity";
 import { isAboutStatus, readAgentChange } from "../domain/agents/agent-change.ts";
 import { CHANNELS } from "../domain/channels.ts";
@@ -9,19 +9,19 @@ import { createChangeWaiter } from "./wait-for-change.ts";
 
 export type Round = {
   at: Date;
-  /** Since the first round. */
+  /** Time since the first round. */
   elapsedMs: number;
-  /** The hosts whose health may have changed since the last round. Undefined: any. */
+  /** The hosts whose health may have changed since the last round. Undefined means that all hosts must be checked. */
   hosts: string[] | undefined;
-  /** Call it during long work. */
+  /** Sends a heartbeat. Call it during long work. */
   beat: () => void;
 };
 /** Without `result`, the next round follows after a notification, and at the latest at `nextMs` or after a few seconds. */
 export type Outcome<T> = { result: T } | { nextMs: number | null };
 export type Pace = {
-  /** Makes the rounds this many times longer. */
+  /** Returns a multiplier for the interval between rounds. */
   slowdown?: () => number;
-  /** Whether a notification of `CHANNELS.rollouts` matters. Absent: all notifications do. */
+  /** Whether a notification of `CHANNELS.rollouts` matters. If absent, all notifications matter. */
   concerns?: (payload: string) => boolean;
 };
 
@@ -83,7 +83,10 @@ export async function repeatRounds<T>(
   }
 }
 
-/** An activity learns of its cancellation only with a heartbeat. This tells it sooner that a newer one runs in this process. */
+/**
+ * Lets an activity detect that a newer one has started in this process. That is faster than cancellation, which arrives
+ * only with a heartbeat.
+ */
 export function createSuccession(): () => () => boolean {
   let latest = 0;
   return () => {

@@ -1,4 +1,4 @@
-/** Starting other workflows from activities: idempotent, "already started" is success. */
+/** Starts and signals workflows from activities. Starts are idempotent: "already started" counts as success. */
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError, type Client } from "@temporalio/client";
 import { platformText, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { poke, QUEUES, refresh, WORKFLOW_IDS } from "../temporal/messages.ts";
@@ -63,7 +63,9 @@ type Startable = {
   run: number;
 };
 
-/** Starts the workflow of an open rollout, with what the Temporal UI lists. Returns false when it runs already. */
+/**
+ * Starts the workflow of an open rollout, with a summary for the Temporal UI. Returns false if it is already running.
+ */
 export async function startRollout(client: Client, it: Startable): Promise<boolean> {
   if (it.kind === "catch_up") return startOnce(() => client.workflow.start("catchUp", catchUpOf(it.fleet)));
   const to = it.version === null ? "configuration" : `v${it.version}`;

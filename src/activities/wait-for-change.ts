@@ -1,4 +1,7 @@
-/** Waiting for notifications inside an activity: heartbeats go on, a notification that came while it worked is not lost. */
+/**
+ * Waits for notifications inside an activity, and keeps heartbeating. A notification that arrives between two waits is
+ * not lost.
+ */
 import { Context } from "@temporalio/activity";
 import type { Listener } from "../store/listen.ts";
 import { timingsOf, type Timings } from "./rollout/timings.ts";
@@ -12,7 +15,7 @@ export type ChangeWaiter = {
   close(): void;
 };
 
-/** `fits` says which payloads of a channel matter; a reconnect always wakes. */
+/** `channels` maps each channel to a filter of the payloads that end a wait. A database reconnect always ends it. */
 export function createChangeWaiter(
   deps: { listener: Listener; timings?: Timings },
   channels: Record<string, (payload: string) => boolean>,

@@ -7,7 +7,7 @@ import type { Pool } from "../store/database.ts";
 import { buildApi } from "./app.ts";
 import { createLogger } from "./http/logger.ts";
 
-/** A database that is away: what every query and every connection then say. */
+/** A pool for an unreachable database: every query and connection fails with `code`. */
 const away = (code: string): Pool => {
   const refuse = async (): Promise<never> => {
     throw Object.assign(new Error(`connect ${code} planted-host-name`), { code });
@@ -80,7 +80,7 @@ describe("with the database down", () => {
 });
 
 describe("the OpenAPI document", () => {
-  it("names for every operation which credential it takes and how it may be refused", async () => {
+  it("lists a 401 response for every operation that uses the default credential", async () => {
     const document = (await app.inject("/api/v1/openapi.json")).json<{
       paths: Record<string, Record<string, { responses: Record<string, unknown>; security?: unknown[] }>>;
     }>();
@@ -88,7 +88,7 @@ describe("the OpenAPI document", () => {
     expect(guarded.length).toBeGreaterThan(15);
     for (const [path, operations] of guarded)
       for (const [method, { responses, security }] of Object.entries(operations))
-        // an operation for who has no credential says so
+        // An operation that needs no API credential sets its own `security`.
         if (security === undefined) expect(Object.keys(responses), `${method} ${path}`).toContain("401");
   });
 });

@@ -74,13 +74,13 @@ export type ApiDeps = {
   ending?: AbortSignal;
   /** Folder of the built web UI. */
   webDir: string;
-  /** Absent: people sign in with API tokens. */
+  /** The identity provider. If absent, users sign in with API tokens. */
   identity?: Identity | undefined;
   /** Default: `LIMITS`. */
   limits?: Limits | undefined;
   /** Called for every response, for metrics. */
   onAnswered?: ((answered: Answered) => void) | undefined;
-  /** Absent: no tracing. */
+  /** Records request spans. Absent if tracing is off. */
   recordWork?: RecordWork | undefined;
   /** Absent if a proxy terminates TLS. */
   tls?: ListenerTls | undefined;
@@ -96,7 +96,7 @@ export type ApiDeps = {
 
 const BODY_LIMIT_BYTES = 1024 ** 2;
 
-/** Builds the whole application; usable by `inject` at once, ends with `app.close()`. */
+/** Builds the application, ready for `inject` or `listen`. Stop it with `app.close()`. */
 export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
   const app = fastify({
     serverFactory: (handler) => createListenerServer(handler, deps.tls),
@@ -156,7 +156,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
 const YEAR_S = 365 * 86_400;
 /** Browser features that the web UI never uses. */
 const NO_DEVICES = "camera=(), microphone=(), geolocation=(), payment=(), usb=()";
-/** Strict: nothing inline, nothing from elsewhere. */
+/** The Content-Security-Policy: no inline scripts or styles, and no resources from other origins. */
 const PAGE_POLICY = {
   "default-src": ["'none'"],
   "script-src": ["'self'"],

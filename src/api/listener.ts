@@ -6,7 +6,7 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Socket } from "node:net";
 
-/** PEM. */
+/** All values are PEM text. */
 export type ListenerTls = { cert: string; key: string; clientCa?: string };
 
 /**

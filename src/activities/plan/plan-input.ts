@@ -1,4 +1,4 @@
-/** Reads all planner input for a set of fleets at once. The preview reads the same and writes nothing. */
+/** Reads all planner input for a set of fleets at once. The plan preview uses the same input. */
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import { hasNewInventory, isRedefined } from "../../domain/commit/fleet-inputs.ts";
 import { forgetAfterMsOf } from "../../domain/fleet/ephemeral.ts";
@@ -38,7 +38,7 @@ export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   configs: Configs;
   /** A host's stored desired state. */
   wantedOf: (uid: string) => DesiredState | null;
-  /** The freezes that hosts bring along with this plan. */
+  /** Freezes of other fleets that must keep applying to the hosts that this plan moves into this fleet. */
   covered: { freeze: string; hosts: readonly string[] }[];
 };
 export type InputContext = {
@@ -49,12 +49,12 @@ export type InputContext = {
   fleets: ReadonlySet<string>;
   /** Every desired configuration. */
   configs: Configs;
-  /** Fleets whose choice was dropped with nothing planned since: why. */
+  /** Why each fleet's version choice was dropped. Lists only fleets with no change planned since the drop. */
   drops: ReadonlyMap<string, string>;
   now: Date;
 };
 
-/** `rows` as the caller has locked them, or as they are. */
+/** A caller that writes the plan must have locked `rows`. The preview passes them unlocked. */
 export async function readFleetInputs(
   db: Db,
   rows: ReadonlyMap<string, FleetRow>,
@@ -76,7 +76,7 @@ export async function readFleetInputs(
     };
   });
   const histories = await readFleetHistories(db, asked, context.fleets);
-  // What targets ran before is not needed while a rollout runs normally.
+  // The earlier state of targets (their origin) is not needed while their rollout runs normally.
   const running = asked.flatMap(({ row, isSeen }) => {
     const { active } = mustFind(histories, row.name);
     const isRunning = active?.ending === null && isSeen && row.changeKey === row.plannedKey;
@@ -105,7 +105,10 @@ export async function readFleetInputs(
   return inputs;
 }
 
-/** A running rollout is skipped only for the hosts of its own fleet: a host that has left takes its change along. */
+/**
+ * Reads the hosts' origins, skipping the `running` rollouts. For a host that changed fleets, only the rollout of its
+ * current fleet is skipped, because the host may still run its former fleet's change.
+ */
 async function readAllOrigins(
   db: Db,
   works: readonly FleetWork[],
@@ -127,7 +130,7 @@ async function readAllOrigins(
   return origins;
 }
 
-/** The hosts whose step down a plan can need. */
+/** The hosts that a plan might downgrade. Downgrade facts are read only for these. */
 const mayGoDown = ({ hosts }: FleetWork, { baseline }: FleetRow, origins: Facts["origins"]): string[] =>
   hosts.flatMap(({ agent: { uid, version }, want }) => {
     const isAbove = (other: string | null = null): boolean =>
@@ -178,7 +181,7 @@ async function readFleetInput(
   return { work, row, plan, active, replaces, freezesFrom, covered, configs: states.configs, wantedOf };
 }
 
-/** The good configurations of the hosts on which `markStop` compares these stops. */
+/** The last known good configurations that `markStop` needs to compare these stops with the new change. */
 function ownConfigsToCompare(stops: readonly Stop[], all: readonly PlanHost[]): string[] {
   return stops.flatMap((stop) => {
     const own = stop.hosts && new Set(stop.hosts);
@@ -246,7 +249,7 @@ function toPlanInput(
       const hasArchive = (of: string): boolean =>
         facts.offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
       const { wanted, last } = historyOf(uid);
-      // No retry reaches a host that has left the fleet of its failure, so its new fleet tries once.
+      // A failure in a former fleet is ignored, because no retry can reach the host now. Its new fleet tries once.
       const past = last?.fleet === fleet.name ? historyOf(uid) : { ...historyOf(uid), last: null, failed: null };
       const mayDowngradeNow = needsAllowDowngrade(wanted?.left?.code) && wants?.allowDowngrade === true;
       return toPlanHost(host, past, {
@@ -346,7 +349,9 @@ async function readProven(
 /** Loads a snapshot that is, or is about to be, last known good. Undefined if it was pruned. */
 export type ProvenSnapshots = (db: Db, commit: string) => Promise<Objects | undefined>;
 
-/** Most fleets share a few commits: the ones read last stay, so that each is parsed and compiled once. */
+/**
+ * Caches the most recently used snapshots. Most fleets share a few commits, so each is parsed and compiled only once.
+ */
 export function createProvenSnapshots(): ProvenSnapshots {
   const kept = new Map<string, Objects>();
   const read: ProvenSnapshots = async (db, commit) => {

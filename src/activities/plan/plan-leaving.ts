@@ -19,8 +19,9 @@ type Facts = {
 type Group = { fleet: string; n: number; ending: Leaving[]; finishing: Leaving[] };
 
 /**
- * Ends the attempts of hosts that were deleted or changed fleet, in one transaction per rollout. `opened` was read
- * before the agents, so a missing agent is deleted. Afterward no pending target belongs to another fleet's host.
+ * Ends the attempts of hosts that were deleted or changed fleet, in one transaction per rollout. Read `opened` before
+ * the agents, so that a missing agent is known to be deleted. Afterward no pending target belongs to another fleet's
+ * host.
  */
 export async function endLeaving(
   { pool, now }: Pick<RolloutDeps, "pool" | "now">,

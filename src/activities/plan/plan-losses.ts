@@ -12,7 +12,7 @@ import type { ProvenSnapshots } from "./plan-input.ts";
 
 export type LossContext = { explainLoss: ExplainLoss; proven: ProvenSnapshots; now: Date };
 
-/** Call it in the transaction that gives these hosts their fleets, before it does. */
+/** Call this in the transaction that assigns these hosts to fleets, before the assignments are written. */
 export async function recordLosses(
   tx: Db,
   placed: readonly store.Placement[],

@@ -43,7 +43,7 @@ export type Preview = {
   baseCommit: string | null;
   agents: number;
   unassigned: number;
-  /** Host names by UID, of the targets. */
+  /** The names of the visible hosts, by UID. */
   hostNames: ReadonlyMap<string, string>;
   risks: PlanRisks;
   fleets: PreviewedFleet[];
@@ -51,11 +51,14 @@ export type Preview = {
   cancelled: { fleet: string; n: number }[];
   /** Version choices that the revision does not allow. */
   dropped: (Choice & { because: string })[];
-  /** With `visible`: changed fleets, and hosts that join the visible ones, which the plan leaves out. */
+  /**
+   * Set only with `visible`. Counts what the plan omits: other changed fleets, hidden hosts that join a visible fleet,
+   * and visible hosts that leave for a hidden fleet.
+   */
   hidden?: { fleets: number; hosts: number; leaving: number };
 };
 export type PreviewRevision = {
-  /** Null: files that are no commit. */
+  /** Null for uncommitted files. */
   commit: string | null;
   objects: GitObject[];
   /** Also compare the configurations. */
@@ -66,7 +69,7 @@ export type PreviewRevision = {
 
 const UNCOMMITTED = "uncommitted";
 
-/** Sees one moment of the database, whatever happens meanwhile. */
+/** Reads one consistent snapshot of the database, unaffected by concurrent writes. */
 export function previewPlan(pool: Pool, revision: PreviewRevision, now: Date): Promise<Preview> {
   return transaction(pool, async (tx) => {
     await tx.query("set transaction isolation level repeatable read, read only");
@@ -202,7 +205,9 @@ async function withDataFlow(tx: Db, input: PreviewInput, configs: Configs, now: 
   return dataFlow.warnings.length === 0 ? preview : { ...preview, dataFlow };
 }
 
-/** As the database compares them when the configurations are stored. */
+/**
+ * Finds the components that each build lacks. Mirrors the database's check, which works only on stored configurations.
+ */
 async function missingIn(tx: Db, pairings: readonly Pairing[], configs: Configs): Promise<Map<string, string[]>> {
   const names = await readComponentNames(tx, pairings);
   const needs = new Map<string, string[]>();

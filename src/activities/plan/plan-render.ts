@@ -22,9 +22,9 @@ export type Rendered = {
   want: WantedState;
   error: string | null;
   matches: number[];
-  /** Null: the policy names none. */
+  /** Null if the policy has no failure domain label. */
   failureDomain: string | null;
-  /** Components of the wanted configuration that its build does not have. */
+  /** Components of the desired configuration that the host's build lacks. */
   missing: readonly string[];
 };
 export type FleetWork = {
@@ -36,7 +36,10 @@ export type FleetWork = {
   choice: Choice | null;
 };
 
-/** Renders for every agent that has a fleet, or one of `only`. `beat` is called between chunks of work. */
+/**
+ * Renders the configuration of every agent in a fleet. `only` limits this to the named fleets. `beat` is called between
+ * chunks of work.
+ */
 export async function renderAll(
   snapshot: Objects,
   choices: Choices,
@@ -88,7 +91,7 @@ const yieldThread = (beat: () => void): Promise<void> =>
     });
   });
 
-/** Notes which wanted configuration a host's build cannot run; `read` knows what is missing for each pairing. */
+/** Sets `missing` on each host. `read` returns the missing components for each pairing of configuration and build. */
 export async function noteMissing(
   work: readonly FleetWork[],
   read: (pairings: readonly Pairing[]) => Promise<Map<string, string[]>>,

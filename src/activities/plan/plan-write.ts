@@ -40,7 +40,7 @@ import { recordLosses, type LossContext } from "./plan-losses.ts";
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
 export type WriteContext = LossContext & { assigned: ReadonlyMap<string, Assignment>; commit: string };
 
-/** Returns the rollouts that it made and superseded. */
+/** Returns the names of the created and the superseded rollouts. */
 export async function writePlans(
   tx: Db,
   planned: readonly PlannedFleet[],
@@ -51,7 +51,7 @@ export async function writePlans(
   const desired = planned.flatMap((one) => wantedOf(one, context));
   await recordLosses(tx, planned.flatMap(arrivalsOf), context);
   await writeDesired(tx, desired, now);
-  // Before any rollout is created or refreshed, so that it shows the freeze from the start.
+  // Copy freezes first, so that a new or refreshed rollout shows its freeze from the start.
   const entries: AuditEntry[] = [];
   for (const { freezesFrom, work } of planned)
     for (const from of freezesFrom) entries.push(...(await carryFreeze(tx, from, work.fleet.name)));
@@ -87,7 +87,7 @@ export async function writePlans(
       });
     superseded.push(`${name}/${action.n}`);
   }
-  // After the supersedes, so that a commit that also replaces the change does not release the old one.
+  // Apply new windows after superseding, or a commit that changes both would let the old rollout continue.
   entries.push(...(await followWindows(tx, policies, now)));
   await recordReturns(
     tx,
@@ -119,7 +119,7 @@ async function markFollowUps(
   const marks = planned.flatMap((one): NewMark[] => {
     if (complete.includes(one)) return [];
     const { fleet: key, hosts } = one.plan;
-    // A new rollout takes its joiners in the next plan.
+    // Joining hosts are added to a new rollout only by the next plan.
     const isUrgent = one.decided.action.do === "create";
     const hasWritten = rewritten.has(key) || one.decided.settled.length + one.decided.returned.length > 0;
     const hasRefusal = hosts.some(({ refused = null }) => refused !== null);
@@ -161,7 +161,7 @@ function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
   const { targets, leftOut, hasLostTargets, isRevert, holds } = action;
   const stops = action.stops.map(({ isReceived: _taken, ...stop }) => stop);
   const { choice } = one.work;
-  // A rollout that changes no version has no version choice.
+  // A version choice is recorded only if the rollout changes a version.
   const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
   const policy = isRevert ? revertPolicy(one.work.policy) : one.work.policy;
   const change = { wantedKey: changeKey, targets, leftOut, hasLostTargets, chosen, policy, isRevert, holds, stops };
@@ -244,7 +244,7 @@ function baselineOf(
   };
 }
 
-/** Notifies users once per hold, and the web UI whenever the hold changes. */
+/** Notifies users once per blocked change, and the web UI whenever the block changes. */
 async function reportBlocks(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
   for (const { fleet, hold } of decisions) {
     if (hold === null) continue;
@@ -253,7 +253,7 @@ async function reportBlocks(tx: Db, decisions: readonly FleetDecision[]): Promis
   }
 }
 
-/** What the row should say of a change that is held for a dropped choice. */
+/** The `held` value to store for a change that is blocked by a dropped version choice. */
 function blockOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now: Date): BlockedChange | null {
   if (hold === null) return null;
   const at = held?.wantedKey === changeKey ? held.at : now.toISOString();

@@ -14,9 +14,9 @@ import { notifyLosses } from "./plan-losses.ts";
 import { createFleetWatcher } from "./watch-fleets.ts";
 
 export type PlanResult = Omit<PlanReport, "failures"> & {
-  /** Names the snapshot, for `watchFleets`. */
+  /** Identifies the planned snapshot, for `watchFleets`. */
   fingerprint: string;
-  /** How long `watchFleets` lets changes wait. */
+  /** How long `watchFleets` waits before it checks for changes. */
   restMs: number;
   coalesceMs?: number;
   /** For `ensureWorkflows`: only these fleets can have new targets. */
@@ -29,16 +29,16 @@ export function createPlanActivities(deps: RolloutDeps, followPromotions: Follow
   const planner = createPlanner(deps);
   const ensureWorkflows = createWorkflowKeeper(deps);
   return {
-    /** Afterwards `wanted` says what each agent should have, and each new change has its rollout. */
+    /** Stores each agent's desired state in the `wanted` table, and creates a rollout for each new change. */
     async planFleets(): Promise<PlanResult> {
       const startedMs = now().getTime();
       const { revision, fleets, defers, failures, ...report } = await planner.plan(() => Context.current().heartbeat());
       for (const { fleet, error } of failures) log.error({ err: error, fleet }, "failed to plan a fleet");
       if (report.created.length + report.superseded.length > 0) log.info(report, "planned");
       const restMs = restMsAfter(now().getTime() - startedMs, report.agents);
-      // Every round repeats it, so a failure only delays the notification.
+      // Every plan calls this, so a failure only delays the notification.
       await notifyLosses(deps).catch((err: unknown) => log.error({ err }, "failed to notify of lost hosts"));
-      // Before the next plan, which may give the leaders another commit. The sweep repeats it, and shows a lasting failure.
+      // Run before the next plan can give the leaders another commit. The sweep retries, and reports a lasting failure.
       await followPromotions(() => Context.current().heartbeat()).catch((err: unknown) =>
         log.error({ err }, "failed to follow promotions"),
       );
@@ -46,8 +46,8 @@ export function createPlanActivities(deps: RolloutDeps, followPromotions: Follow
     },
 
     /**
-     * Starts the workflow of every open rollout that Temporal does not have, wakes those that are to end while they
-     * wait, and starts fetches that late hosts need.
+     * Starts the missing workflows of open rollouts, wakes waiting rollouts that must end, and starts the fetches that
+     * joining and catch-up hosts need.
      */
     ensureWorkflows,
 

@@ -12,7 +12,10 @@ import { hex } from "./plan-render.ts";
 import { createTextReader, pairsOf, readOldTexts, type Planned } from "./preview-texts.ts";
 
 const BATCH = 250;
-/** For all fleets together. Each gets at least one diff, and hosts that are left count as pending. */
+/**
+ * The time limit for all fleets together. Each fleet gets at least one diff; hosts not compared in time count as
+ * pending.
+ */
 const BUDGET_MS = 10_000;
 
 export async function addChanges(db: Db, fleets: readonly PreviewedFleet[], planned: Planned): Promise<void> {

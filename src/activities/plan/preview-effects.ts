@@ -18,7 +18,7 @@ import { createTextReader, pairsOf, readOldTexts, type Planned } from "./preview
 const MAX_PAIRS = 200;
 const BATCH = 50;
 const MAX_REFERENCES = 50;
-/** The fleets share it equally. Each gets at least one comparison. */
+/** The time limit, split equally among the fleets. Each fleet gets at least one comparison. */
 const BUDGET_MS = 5_000;
 
 export async function addEffects(

@@ -1,4 +1,4 @@
-/** What the hosts whose configuration a preview changes send now. */
+/** Adds to a preview the current traffic of the hosts whose configuration would change. */
 import type { PreviewedFleet } from "../../domain/diagnostics/previewed-fleet.ts";
 import { hostTraffic, slotsFor, sumTraffic, TRAFFIC_MS, withHistory } from "../../domain/forecast/live-traffic.ts";
 import type { ExporterTraffic } from "../../domain/api-schemas/plan.ts";
@@ -28,7 +28,10 @@ export async function addTraffic(db: Db, fleets: readonly PreviewedFleet[], now:
   }
 }
 
-/** The history is of the whole fleet, and says what these hosts send now only since its last rollout. */
+/**
+ * Adds the fleet's traffic history since its last rollout. History is kept per fleet, so it is used only if `hosts` is
+ * the entire fleet and no change is in progress.
+ */
 async function overDay(
   db: Db,
   fleet: string,

@@ -3,7 +3,10 @@ import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { createSuccession, repeatRounds } from "../rounds.ts";
 import type { Planner } from "./plan-changes.ts";
 
-/** Changes within `restMs` are planned after it. A poke of the workflow (Git, a version choice) waits for nothing. */
+/**
+ * Changes during the first `restMs` are planned only after that time. A signal to the workflow (a commit or a version
+ * choice) skips this delay.
+ */
 export type WatchFleetsInput = { fingerprint: string; quantumMs: number; restMs?: number };
 /** `isParked`: only in histories of release 0.3.0. */
 export type Watched = { reason: "changed" | "quantum"; fingerprint: string; isParked?: true };

@@ -37,13 +37,16 @@ import { observeLeader } from "./observe-leader.ts";
 export type PromotionDeps = Pick<RolloutDeps, "pool" | "client" | "now" | "timings">;
 type Applied = { commit: string | null; fleets: Map<string, Fleet>; leaders: Map<string, string> };
 
-/** The hosts' health is read every 30 fingerprint intervals: 30 s. A restart in between is seen afterwards. */
+/**
+ * The hosts' health is read every 30 fingerprint intervals: 30 s. A collector restart between two reads is detected by
+ * the next read.
+ */
 const HEALTH_INTERVALS = 30;
 
-/** Runs one statement unless something is due. It calls `beat` after each rollout. */
+/** Costs one SQL statement if no check is due. Calls `beat` after each rollout. */
 export type FollowPromotions = (beat: () => void) => Promise<void>;
 
-/** Returns a function that tells whether any fleet follows another, or still has a trace of that. */
+/** Returns a check for whether any fleet follows another, or still has stored promotion state. */
 export function createFollowerCheck(pool: Db): () => Promise<boolean> {
   let applied: Applied = { commit: null, fleets: new Map(), leaders: new Map() };
   return async () => {
@@ -90,7 +93,7 @@ async function checkAll(
   return { watched, soakEndsMs };
 }
 
-/** `next` null: the rollout needs no promotion. Undefined: it stays as it is. */
+/** `next` is null if the rollout needs no promotion, and undefined if its promotion is unchanged. */
 type Decision = { rollout: GatedRollout; next: Promotion | null | undefined };
 type Context = {
   applied: Applied;
@@ -187,7 +190,10 @@ function differs({ promotion, holds }: Pick<RolloutRow, "promotion" | "holds">, 
   return !isDeepStrictEqual(promotion, next) || !isDeepStrictEqual(holds.promotion, hold);
 }
 
-/** Waits that rarely end without a person. Hosts that are offline or unhealthy come and go. */
+/**
+ * Users are notified of these statuses, which rarely clear without an operator. Offline or unhealthy hosts are usually
+ * transient.
+ */
 const NOTIFIED: ReadonlySet<PromotionStatus> = new Set(["leader_stopped", "version_differs", "setting_differs"]);
 
 async function record(tx: Db, row: RolloutRow, next: Promotion | null, now: Date): Promise<void> {

@@ -13,7 +13,7 @@ import { readSettings } from "../../store/rollout/rollout-change.ts";
 
 type Seen = Omit<Observation, "hasChange"> & {
   follower: FleetStanding;
-  /** Undefined: the follower's desired state has no rollout yet, or none any more. */
+  /** Undefined if the follower has no open rollout for its desired state. */
   rollout: { release: Release | null; hasStarted: boolean } | undefined;
 };
 

@@ -19,7 +19,7 @@ const RETRY_MS = 500;
 const PUTS_AT_ONCE = 2;
 const COPIES_AT_ONCE = 4;
 const JOB_WAIT_MS = 10_000;
-/** How long a copy waits for its planned source while others have the artifact already. */
+/** How long a copy waits for its planned source before it uses another depot that has the artifact. */
 const PLANNED_SOURCE_MS = 15_000;
 
 /** Uploads this host's staged archives to their planned depots, and waits for all uploads to end. */
@@ -40,14 +40,14 @@ export async function pushNode(deps: ReplicationDeps, task: NodeWork): Promise<v
       const answer = await client.put(row.sha256, task, size, body, offset);
       return { disks: answer.successful_writes, bytes: size, usedSource: deps.staging.holder };
     } catch (error) {
-      // either the way or our own copy is bad; the latter must not stay
+      // Either the transfer or the staged file is corrupt. A corrupt staged file must be removed.
       if (isFailure(error) && error.code === "depot_digest_mismatch") await deps.staging.check(row.sha256);
       throw error;
     }
   });
 }
 
-/** Lets the node copy from others. Everything it was to do has ended afterwards. */
+/** Makes one depot copy its planned artifacts from other depots, and waits for all copies to end. */
 export async function pullNode(deps: ReplicationDeps, task: NodeWork): Promise<void> {
   const failed = new Map<string, Set<string>>();
   await work(deps, task, "copy", COPIES_AT_ONCE, async (client, row) => {
@@ -68,7 +68,7 @@ export async function pullNode(deps: ReplicationDeps, task: NodeWork): Promise<v
 type Made = { disks: number; bytes: number; usedSource: string };
 type OneTransfer = (client: DepotClient, row: rows.WorkRow, tries: number) => Promise<Made>;
 
-/** Does the node's pending work of one kind, a few pieces at once, each with a bounded number of tries. */
+/** Runs a depot's pending transfers of one kind, `atOnce` at a time, each with a limited number of tries. */
 async function work(
   deps: ReplicationDeps,
   task: NodeWork,
@@ -130,7 +130,7 @@ async function oneWork(
 
 const keyOf = ({ execution, node }: NodeWork, { sha256 }: rows.WorkRow) => ({ execution, nodeId: node, sha256 });
 
-/** Nothing else will succeed at this node in this execution. */
+/** Whether this failure means that the depot's remaining transfers in this execution would fail too. */
 const endsTheNode = (cause: Failure): boolean =>
   ["depot_generation", "depot_epoch", "depot_unreachable", "depot_stopping", "depot_full", "not_found"].includes(
     cause.code,
@@ -158,7 +158,7 @@ async function waitForSource(
     const comes = !tried.has(nodeId) && works.some((other) => other.nodeId === nodeId && other.state === "pending");
     const late = performance.now() - since > PLANNED_SOURCE_MS;
     if (!comes || late) {
-      // After the work was read: a transfer that ends in between would else be neither pending nor a copy.
+      // Read copies after transfers. In the other order, a transfer that ends in between would appear in neither.
       const have = await rows.sourcesOf(pool, task.execution, row.sha256);
       const usable = have.filter((source) => !tried.has(source.id) && source.id !== task.node);
       const me = { id: task.node, zone: have.find((source) => source.id === task.node)?.zone ?? "" };

@@ -24,11 +24,11 @@ export type ReplicationActivities = ReturnType<typeof createReplicationActivitie
 export type Execution = { execution: string; epoch: string; generation: number };
 export type Probe = { node: string; answer: "ok" | "silent" | "stale" | "superseded" };
 export type Planned = {
-  /** Executions that began before `holders` was there push one node at a time. */
+  /** Always empty now. Executions that started before `holders` was added use it to push to one depot at a time. */
   pushes: { holder: string; node: string }[];
-  /** Hosts with something to put. */
+  /** Hosts that have staged artifacts to upload. */
   holders?: string[];
-  /** Nodes with something to copy. */
+  /** Depots that must copy artifacts from other depots. */
   pulls: string[];
   /** No transfers are planned. Releases up to 0.2.0 never set it. */
   isEmpty?: true;
@@ -51,24 +51,24 @@ export function createReplicationActivities(deps: ReplicationDeps) {
   return withActivityFailures(
     {
       readGeneration: () => rows.readGeneration(deps.pool),
-      /** Step 1: what is wanted now, and the nodes and staging hosts there are. */
+      /** Step 1: records the execution, and returns the current generation, the depots and the staging hosts. */
       openExecution: (it: Execution & { cause: string }) => openExecution(deps, it),
-      /** Steps 2 and 3 for one node: it gets the configuration, then says what it has. */
+      /** Steps 2 and 3 for one depot: sends it the configuration, then lists its artifacts. */
       probeNode: (it: Execution & { node: string }) => probeNode(deps, it, wantedSet),
-      /** Step 4 for this host: copies that the execution proved to be replicated are removed. */
+      /** Step 4 for this host: deletes the staged files that this execution found on enough depots. */
       releaseStaging: (it: Execution) => deps.staging.release({ ...it, minCopies: deps.minCopies }),
       /** Stores the planned transfers as rows. Artifacts with no copy are fetched again. */
       planWork: (it: Execution) => planWork(deps, it),
-      /** Step 5 for everything that is staged on this host, to all nodes. */
+      /** Step 5: uploads this host's staged artifacts to their planned depots. */
       pushStaged: (it: Execution) => pushStaged(deps, it),
-      /** Steps 5 and 6 for one node. */
+      /** Steps 5 and 6 for one depot: `pushNode` uploads to it, and `pullNode` makes it copy from other depots. */
       pushNode: (it: NodeWork) => pushNode(deps, it),
       pullNode: (it: NodeWork) => pullNode(deps, it),
       /** Fails the work of an activity that never returned, so that nothing waits for it. */
       failPending: (it: { execution: string; node: string; kind: "put" | "copy" }) =>
         rows.failPending(deps.pool, it.execution, it.node, it.kind),
       failPuts: (it: { execution: string; holder: string }) => rows.failPuts(deps.pool, it.execution, it.holder),
-      /** The host of a staging does not answer: what only it has is fetched again. */
+      /** Gives up on an unreachable staging host, so that artifacts that only it has are fetched again. */
       abandonStaging: (holder: string) => abandonHolder(deps.pool, holder),
       closeExecution: (it: {
         execution: string;
@@ -90,7 +90,10 @@ async function openExecution({ pool }: ReplicationDeps, it: Execution & { cause:
   return { generation, nodes: nodes.map((node) => node.nodeId), holders: await stagingHolders(pool) };
 }
 
-/** The wanted set as it is now. It is read once per generation, whatever the number of nodes that are asked about it. */
+/**
+ * Returns a reader of the desired artifact set. The set is cached per generation, so that probing many depots reads it
+ * once.
+ */
 function rememberSet(pool: Pool): () => Promise<rows.WantedSet> {
   let known: Promise<rows.WantedSet> | undefined;
   return async () => {
@@ -139,7 +142,7 @@ async function probeNode(
   }
 }
 
-/** A node that found something on its disks since it was asked last is asked what. */
+/** Fetches and stores a depot's disk findings, if it has new ones since the last read. */
 async function readFindings(
   { pool, depots }: ReplicationDeps,
   depot: rows.DepotRow,
@@ -151,11 +154,11 @@ async function readFindings(
   if (findings !== undefined) await transaction(pool, (tx) => noteFindings(tx, depot.nodeId, findings));
 }
 
-/** Answers of a node that knows another generation than we do. */
+/** Error codes of a depot whose generation or artifact set differs from the server's. */
 const OUT_OF_DATE = new Set(["depot_generation", "depot_set"]);
 
 async function planWork(deps: ReplicationDeps, { execution }: Execution): Promise<Planned> {
-  // what the nodes said is how things stand; what the transfers change is said at the end
+  // Record the artifacts' status as the probes found it. `closeExecution` records the effect of the transfers.
   await transaction(deps.pool, (tx) => noteWords(tx, deps.minCopies, new Date()));
   const { nodes, wanted } = await rows.planFacts(deps.pool, execution);
   const { work, lost, missing } = planReplication(nodes, wanted, deps.minCopies, seededChoose(seedOf(execution)));
@@ -172,7 +175,7 @@ async function planWork(deps: ReplicationDeps, { execution }: Execution): Promis
   };
 }
 
-/** A wanted artifact without any copy within reach is said to be lost, and fetched again from its source. */
+/** Reports a needed artifact with no reachable copy as lost, and fetches it again from its source. */
 async function bringBack({ pool, client, log }: ReplicationDeps, sha256: string): Promise<void> {
   log.error({ sha256 }, "artifact is not staged and no reachable depot has it; fetching it again");
   await appendEvent(pool, "depots", { kind: "lost", sha256 });
@@ -201,7 +204,7 @@ async function closeExecution({ pool, minCopies, log }: ReplicationDeps, it: Clo
   const { nodes, puts, copies, failed, bytes, want } = result;
   const left = await transaction(pool, async (tx) => {
     const gone = it.state === "ended" ? await leaveDrained(tx, { execution: it.execution, minCopies }, new Date()) : [];
-    // the plan was made of how things stood, and that was said then
+    // If nothing changed since planning, the status that `planWork` recorded is still current.
     const isAsPlanned = it.state === "ended" && puts + copies + failed === 0 && gone.length === 0;
     if (!isAsPlanned) await noteWords(tx, minCopies, new Date());
     return gone;

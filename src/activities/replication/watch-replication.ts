@@ -1,4 +1,6 @@
-/** Waits for a reason to replicate: the generation changed, a depot joined or returned, or the time is over. */
+/**
+ * Waits for a reason to replicate: the generation changed, a depot joined or returned, or the maximum wait has elapsed.
+ */
 import { Context } from "@temporalio/activity";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Pool } from "../../store/database.ts";

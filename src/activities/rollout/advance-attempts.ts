@@ -22,11 +22,11 @@ import { checkDataFlow } from "./check-data-flow.ts";
 export type Advanced = {
   /** Whether any attempt was written. */
   hasMoved: boolean;
-  /** When each host must be evaluated again unless it reports. Null: it has no attempt in flight. */
+  /** When each host must be evaluated again unless it reports. Null for a host with no attempt in flight. */
   nextMs: Map<string, number | null>;
 };
 
-/** Hosts per transaction. A pause waits for at most one of them. */
+/** Hosts per transaction. A pause waits for at most one such transaction. */
 const CHUNK = 200;
 
 /** Evaluates every attempt in flight. For a rollout without a watcher. */
@@ -52,7 +52,7 @@ export async function advanceHosts(
       const evidence = evidenceOf(from, row, now);
       const to = evaluateAttempt(evidence);
       if (to !== undefined) moves.push({ from, to });
-      // A move that is not applied below met a row that had changed, which is read again at once.
+      // If the move is not applied below, its row changed concurrently, so evaluate the host again at once.
       advanced.nextMs.set(from.host, to === undefined ? nextEvaluationMs(evidence) : now.getTime());
     }
     if (moves.length === 0) continue;
@@ -68,7 +68,7 @@ function evidenceOf(
   row: RolloutRow,
   now: Date,
 ): Evidence {
-  // The host has run the version of a step back before, and leaves it at once.
+  // A step back needs no health wait: the host has run that version before, and leaves it again immediately.
   const timing = isStepBack ? { ...row.policy, healthWaitMs: 0 } : row.policy;
   return { target, attempt: facts, offer, collector, updater, past, timing, nowMs: now.getTime() };
 }
@@ -87,7 +87,7 @@ async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now:
   return applied;
 }
 
-/** A revert is reported when it begins, and again only if it fails. A withdrawn offer is no failure. */
+/** A revert is reported when it begins, and again only if it fails. A withdrawn offer is not a failure. */
 function isNewFailure({ from: { facts }, to }: Move): boolean {
   if ((to.failureClass ?? facts.failureClass) === "withdrawn") return false;
   if (to.phase === "rolling_back") return facts.phase !== "rolling_back" && to.open !== undefined;
@@ -105,7 +105,7 @@ export async function checkRegressions(
   return checkThreshold(tx, row, await updateWatches(tx, row, now, hosts), now);
 }
 
-/** Holds or ends the rollout when a wave of these, or all of it, has more failures than its policy allows. */
+/** Holds or ends the rollout if one of `waves`, or the rollout overall, has more failures than its policy allows. */
 async function checkThreshold(tx: Db, row: RolloutRow, waves: ReadonlySet<number | null>, now: Date): Promise<boolean> {
   if (isFinalState(row.state) || row.ending === "abort" || row.holds.threshold !== undefined) return false;
   for (const k of waves) {

@@ -11,7 +11,7 @@ import { timingsOf } from "./timings.ts";
 
 export type Borrowed = {
   agenda: Agenda;
-  /** `isIntact` false: hosts may have been taken from it and not scheduled again. */
+  /** Pass false if hosts may have been taken from the agenda and not rescheduled. The agenda is then discarded. */
   release: (isIntact: boolean) => void;
 };
 export type Agendas = { borrow(name: RolloutName): Borrowed };

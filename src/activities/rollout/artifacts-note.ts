@@ -23,7 +23,7 @@ const NOTE_MS = 5_000;
 const KEPT_MS_PER_TARGET = 10;
 const LONGEST_KEPT_MS = 60_000;
 
-/** By rollout. It outlives activities, because a wave's watcher returns many times a minute. */
+/** A cache by rollout name. It outlives each activity, because a wave's watcher returns many times a minute. */
 const memories = new WeakMap<Pool, Map<string, Known>>();
 
 const knownOf = (pool: Pool, { fleet, n }: RolloutName): Known | undefined => memories.get(pool)?.get(`${fleet}/${n}`);
@@ -41,7 +41,7 @@ export async function findNeeded(pool: Pool, row: RolloutRow, now: Date): Promis
   return needed;
 }
 
-/** The artifacts that they needed a short while ago, if this process knows. */
+/** The cached result of `findNeeded`, or undefined if this process has no recent one. */
 export function recallNeeded(pool: Pool, row: RolloutRow, now: Date): readonly Needed[] | undefined {
   const known = knownOf(pool, row);
   return known?.key === keyOf(row) && Math.abs(now.getTime() - known.readMs) < known.keptMs ? known.needed : undefined;
@@ -53,7 +53,7 @@ export async function refreshArtifactsNote(deps: Deps, name: RolloutName, now: D
   if (Math.abs(now.getTime() - notedMs) >= NOTE_MS * slowdown) await updateArtifactsNote(deps, name, now);
 }
 
-/** The note only informs: waves and offers check for themselves. */
+/** The note is informational only. Waves and offers run their own artifact checks. */
 export async function updateArtifactsNote(
   { pool, minCopies }: Deps,
   { fleet, n }: RolloutName,
@@ -63,7 +63,7 @@ export async function updateArtifactsNote(
   if (row === undefined || isFinalState(row.state)) return;
   const recalled = recallNeeded(pool, row, now);
   let note = recalled && (await evaluateArtifacts(pool, recalled, minCopies));
-  // The note changes only for what is needed now.
+  // Before changing the note, confirm it with a fresh list of needed artifacts.
   if (note === undefined || !isNoted(row, note))
     note = await evaluateArtifacts(pool, await findNeeded(pool, row, now), minCopies);
   const known = knownOf(pool, row);

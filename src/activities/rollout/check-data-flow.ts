@@ -35,7 +35,7 @@ import { watchHosts } from "./start-flow-checks.ts";
 export type FlowPass = {
   /** Hosts whose attempt must be evaluated again. */
   changed: string[];
-  /** Whether any check has another state, which may change the wave's decision. */
+  /** Whether any check changed state, which may change the wave's decision. */
   hasNews: boolean;
   /** Null: no check is running. */
   nextMs: number | null;
@@ -43,7 +43,9 @@ export type FlowPass = {
 
 /** Checks per transaction. */
 const CHUNK = 200;
-/** Checks fall due together, so that they share one read of the controls and one transaction. */
+/**
+ * Due times are rounded up to this interval, so that checks share one read of the comparison hosts and one transaction.
+ */
 const TICK_MS = 500;
 
 export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, maxChunks = Infinity): Promise<FlowPass> {
@@ -144,7 +146,7 @@ async function withChanges(db: Db, checks: readonly DueCheck[]): Promise<{ from:
   return checks.map((from, at) => ({ from, change: from.change ?? changes[at] ?? UNKNOWN_CHANGE }));
 }
 
-/** Peers are asked only if no control with traffic is left. */
+/** Peers are used only if no other comparison host has traffic. */
 function comparisonHostsFor(host: string, all: readonly Loaded[]): Loaded[] {
   const others = all.filter((it) => it.host !== host);
   return others.some((it) => it.isPeer !== true && hadTraffic(it.baseline))
@@ -193,7 +195,7 @@ async function loadComparisonHosts(
   }
   const isReporting = ({ samples }: Loaded): boolean => nowMs - (samples.at(-1)?.atMs ?? 0) <= FLOW_TIMING.staleAfterMs;
   const reporting = comparisonHosts.filter(isReporting);
-  // A single updated control needs others for its own check.
+  // If the only comparison host with traffic has itself been updated, its own check needs peers.
   const busy = reporting.filter(({ baseline }) => hadTraffic(baseline));
   const isEnough = busy.length > 1 || busy[0]?.isChanged === false;
   return isEnough ? reporting : [...reporting, ...(await load(await readPeers(db, row, MAX_COMPARISON_HOSTS)))];

@@ -28,7 +28,7 @@ import { advanceWave, readDecision, type Decided } from "./wave-decisions.ts";
 export type WatchInput = {
   fleet: string;
   n: number;
-  /** Null: the whole rollout, for going back and for draining. */
+  /** The wave number. Null watches the entire rollout, during a rollback or while it drains. */
   k: number | null;
   direction: Direction;
   /** The holds that the workflow last saw. It is notified when they change. */
@@ -44,8 +44,8 @@ export type WatchInput = {
 };
 export type Seen = {
   /**
-   * `slots_free`: offers can be opened. `done`: nothing of it is left to do. `ending`: the rollout ends otherwise.
-   * `holds`: a hold came or went. `decided`: the history lacks a decision. `quantum`: nothing happened for long.
+   * `slots_free`: offers can be opened. `done`: no work is left. `ending`: the rollout is ending for another reason.
+   * `holds`: a hold was set or lifted. `decided`: the history lacks a decision. `quantum`: the maximum wait elapsed.
    */
   reason: "slots_free" | "done" | "ending" | "holds" | "decided" | "quantum" | "analysis";
   /** With `analysis`: the measurements that are due. */
@@ -67,7 +67,7 @@ export type Look = {
   seen?: Seen;
   counts: WaveCounts["phases"];
   nextMs: number | null;
-  /** A free slot waits for a host that can get an offer. */
+  /** True if a slot is free, but no host can get an offer yet. */
   lacksHosts?: boolean;
   /** With `slots_free`: the number of free slots. */
   room?: number | undefined;
@@ -119,7 +119,7 @@ async function checkWave(pool: Pool, input: WatchInput, now: Date): Promise<Look
   };
 }
 
-/** The direction that is watched has come to its end, for another reason than being done. */
+/** Whether the watch of this direction must stop before its work is done, as after an abort. */
 async function isEnding(db: Db, row: RolloutRow, direction: Direction): Promise<boolean> {
   if (row.ending === null) return direction === "back";
   if (row.ending === "supersede") return !(await hasForwardInFlight(db, row));
@@ -134,7 +134,7 @@ async function hasForwardInFlight(db: Db, { fleet, n }: RolloutRow): Promise<boo
 async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Decided, now: Date): Promise<boolean> {
   const { wave, decision } = decided;
   if (wave !== undefined) return advanceWave(pool, row, wave.k, now);
-  // A rollback also returns the hosts that are still on their way forward.
+  // A rollback is not done while forward attempts are in flight, because those hosts must be rolled back too.
   if (row.kind === "change") return row.ending !== "rollback" || !(await hasForwardInFlight(pool, row));
   if (decision.do !== "end") return advanceWave(pool, row, 0, now);
   await transaction(pool, async (tx) => {
@@ -166,7 +166,10 @@ async function noteWindow(
 
 type Free = { can: boolean; nextMs: number | null; lacksHosts?: boolean; room?: number };
 
-/** A tenth of the cap free is worth a batch; single slots of a large cap wait for company, so that history stays short. */
+/**
+ * Checks whether offers can be opened. Free slots are batched until they reach a tenth of the cap, which keeps the
+ * workflow history short.
+ */
 async function freeSlots(
   pool: Pool,
   row: RolloutRow,
@@ -182,7 +185,7 @@ async function freeSlots(
   let queue: QueueFacts | undefined;
   for (const { intents, room, takesSlots } of offerQueues(row, at.direction, blockers, slots)) {
     queue ??= await readQueueFacts(pool, row, at.direction, slots, now);
-    // Fewer slots are enough when they take all that are ready.
+    // A smaller batch is allowed if it covers every ready host.
     const isBatch = !takesSlots || spacingMs > 0 || room >= Math.ceil(slots.cap / 10);
     const search = {
       ...at,

@@ -1,4 +1,4 @@
-/** Controls inside the worker: the same transaction as the API's, and the rollout as it is afterwards. */
+/** Activities that apply a control with the same transaction as the API, and return the updated rollout. */
 import { mayTakeEffect } from "../../domain/rollout/trace-signals.ts";
 import {
   applyMessage,
@@ -32,8 +32,8 @@ export function createControlActivities(deps: RolloutDeps) {
   };
   return {
     /**
-     * Checks, applies and audits one control. A message takes effect once, also when a reset delivers it again. A refusal
-     * is a result. Who asks is read from the row that the API wrote, never taken from `sent`.
+     * Checks, applies and audits one control. A message takes effect once, also when a reset delivers it again. A
+     * refusal is a result. The caller's identity is read from the row that the API wrote, never taken from `sent`.
      */
     async applyControl(sent: SentControl & FromRun & RolloutRef): Promise<ControlOutcome> {
       const applied = await applyOnce(sent);

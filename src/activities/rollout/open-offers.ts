@@ -43,7 +43,10 @@ import { timingsOf } from "./timings.ts";
 export type OfferScope = { fleet: string; n: number; k: number | null; direction: Direction };
 export type Offered = { opened: number; cancelled: number };
 
-/** Offers per transaction. A pause waits for one of them, and then withdraws the offers that are not sent yet. */
+/**
+ * Offers per transaction. A pause waits for at most one such transaction, and then withdraws the offers that are not
+ * sent yet.
+ */
 const CHUNK = 100;
 
 /** Opens at most `limit` offers, in several transactions. */
@@ -60,7 +63,7 @@ export async function offerInChunks(deps: RolloutDeps, at: OfferScope, limit: nu
   }
 }
 
-/** Opens at most `limit` offers. Nothing is opened under a hold, at an end, outside a window or above the cap. */
+/** Opens at most `limit` offers. Opens none while the rollout is held or ending, outside a window, or above the cap. */
 export async function offerBatch(
   tx: Db,
   at: OfferScope,
@@ -70,7 +73,7 @@ export async function offerBatch(
   { postponeMs } = timingsOf(),
 ): Promise<Offered> {
   if (at.direction === "back") await beginMarkedRollback(tx, at, now);
-  // The cap is the fleet's: its rollout and its catch-up count their slots one after the other.
+  // The cap is per fleet, so the fleet's rollout and its catch-up must not count slots concurrently.
   await lockFleet(tx, at.fleet);
   const offered: Offered = { opened: 0, cancelled: 0 };
   await changeRollout(tx, at, now, async (row) => {
@@ -118,8 +121,8 @@ async function admitFromQueues(
 }
 
 /**
- * A first configuration goes with its version where that can be offered now, and otherwise alone: the next plan brings the
- * version. Only one that needs the new build waits for it.
+ * Offers a host's first configuration together with its version if possible. Otherwise the configuration is offered
+ * alone and the next plan adds the version, unless the configuration needs components of the new build.
  */
 async function separateFirstConfigs(
   tx: Db,

@@ -21,7 +21,7 @@ export type Observed = Seen & { parkedMs?: number };
 
 /** A wave that had nothing in flight for this long is parked. */
 export const PARK_AFTER_MS = 10_000;
-/** Finds a changed rollout whose notification was lost, and tries again after an error. */
+/** The interval of the poll that recovers from lost notifications and from errors. */
 const SWEEP_MS = 10_000;
 const SIGNAL_WITHIN_MS = 10_000;
 /** With more changed hosts than this in memory, every wave is woken. */
@@ -41,7 +41,7 @@ export async function watchOrPark(
     const seen = await watch({ ...input, quantumMs: endMs - now().getTime(), idleMs: parkAfterMs });
     if (seen.reason !== "quantum" || now().getTime() >= endMs) return seen;
     if (waitMsOf(seen) <= parkAfterMs || !(await parkWave(pool, workflowId, input, seen.nextMs ?? null))) continue;
-    // A change from before the row was written caused no wake-up.
+    // Check once more: a change just before the wave was parked sent no signal.
     await updateArtifactsNote(deps, input, now());
     const last = await watch({ ...input, quantumMs: 0 });
     if (last.reason !== "quantum") return last;
@@ -52,7 +52,7 @@ export async function watchOrPark(
 type WakerDeps = Pick<RolloutDeps, "pool" | "listener" | "client" | "now" | "log" | "minCopies" | "timings">;
 
 export type WaveWaker = {
-  /** Signals the parked waves that the changes since the last call concern, and those that are due. */
+  /** Signals the parked waves that are due, or affected by a change since the last call. */
   wake(): Promise<void>;
   close(): void;
 };
@@ -145,7 +145,7 @@ async function signalWave(client: Client, workflowId: string): Promise<void> {
   }
 }
 
-/** A parked rollout still shows when its archives lose or regain their copies. */
+/** Updates the artifact notes of parked rollouts when archives lose or regain copies. */
 function createStockFollower(deps: WakerDeps): () => Promise<void> {
   let followed: string | undefined;
   let checkedMs = Number.NEGATIVE_INFINITY;

@@ -1,4 +1,6 @@
-/** The artifacts of a rollout: one `artifact-fetch` workflow for each platform, then the gate of `artifactReadiness`. */
+/**
+ * Prepares a rollout's artifacts: starts one `artifact-fetch` workflow per platform, then checks `artifactReadiness`.
+ */
 import { platformOf, platformText, type Platform } from "../../domain/artifact/asset.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { artifactReadiness, type Readiness } from "../../store/artifact/artifacts.ts";
@@ -52,13 +54,16 @@ async function fetchAbsent(
   if (readiness.failed === undefined || running > 0) return { state: "waiting" };
   const names = absent.map((one) => platformText(one.platform)).join(", ");
   const because = `the archive of ${version} (${names}) is unavailable: ${readiness.failed.message}`;
-  // A failure from before this rollout, or this run of it, is tried once more; its own failure is final.
+  // A fetch that failed before this run of the rollout is retried once. A failure during this run is final.
   if (await hasFailedSince(deps.pool, { distribution, version }, since)) return { state: "failed", because };
   for (const { platform } of absent) await startFetch(deps.client, { distribution, version, ...platform });
   return { state: "waiting" };
 }
 
-/** Each wave checks again before it starts, so only a failure needs what the targets need now. */
+/**
+ * Uses the cached list of needed artifacts, because each wave checks again before it starts. Only a failure is
+ * confirmed with a fresh list.
+ */
 async function checkNeeded(deps: RolloutDeps, row: RolloutRow) {
   const recalled = recallNeeded(deps.pool, row, deps.now());
   const readiness = recalled && (await readReadiness(deps, row, recalled));
@@ -67,7 +72,7 @@ async function checkNeeded(deps: RolloutDeps, row: RolloutRow) {
   return { needed, readiness: await readReadiness(deps, row, needed) };
 }
 
-/** Undefined: its open targets need no artifact. */
+/** Returns undefined if the rollout's open targets need no artifact. */
 async function readReadiness(
   deps: RolloutDeps,
   row: RolloutRow,
@@ -86,14 +91,17 @@ async function readReadiness(
   return artifactReadiness(deps.pool, { distribution, version, platforms, ...minCopies });
 }
 
-/** Whether a wave of it may start now, as far as its artifacts are concerned. */
+/** Whether the rollout's artifacts are ready for a wave to start. */
 export const areArtifactsReady = async (
   deps: RolloutDeps,
   row: RolloutRow,
   needed: readonly Needed[],
 ): Promise<boolean> => (await readReadiness(deps, row, needed))?.ready !== false;
 
-/** Checked at every poll, since a commit or the server configuration can fix it. The rollout says why it waits. */
+/**
+ * Checked at every poll, because a commit or the server configuration can fix the executor. Records any problem on the
+ * rollout.
+ */
 async function isExecutorUsable(deps: RolloutDeps, { fleet, n }: RolloutRow): Promise<boolean> {
   const executor = await readExecutor(deps.pool, fleet, n);
   const problem = await whyUnusable(deps)(executor);
@@ -105,8 +113,8 @@ async function isExecutorUsable(deps: RolloutDeps, { fleet, n }: RolloutRow): Pr
 }
 
 /**
- * A rollout gets this hold when its release is revoked, or when it is planned. One that ended before that and runs again gets
- * it here. False: it is allowed again meanwhile.
+ * Sets the `revoked` hold on a rollout that missed it because it had ended and was later reopened. Other rollouts get
+ * the hold at revocation or planning. Returns false if the revocation has since been lifted.
  */
 async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number): Promise<boolean> {
   return transaction(pool, async (tx) => {

@@ -15,16 +15,19 @@ import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 export type RolloutRef = {
   fleet: string;
   n: number;
-  /** The last decision in the workflow's history. Absent: a workflow of release 0.3.0 or older, which records none. */
+  /**
+   * The last decision in the workflow's history. Absent for workflows of release 0.3.0 or older, which record no
+   * decisions.
+   */
   recordedId?: number | undefined;
-  /** The first read of a run. */
+  /** True for the first read of a workflow run. */
   isFirst?: boolean;
 };
 export type Loaded = RolloutView & {
   story?: Story;
   /** An earlier run has left `watchGates` unfinished. */
   watchesGates?: boolean;
-  /** During a rollback. */
+  /** The versions that hosts return to. Set only during a rollback. */
   rollbackVersions?: string[];
 };
 
@@ -38,14 +41,14 @@ export async function loadRollout(deps: Deps, ref: RolloutRef): Promise<Loaded> 
   const isRollingBack = view.ending === "rollback" && !isFinalState(view.state);
   return {
     ...view,
-    // After the view, so that it has every decision that the view shows.
+    // Read the story after the view, so that it includes every decision that the view reflects.
     story: await readStory(deps, ref, recordedId),
     watchesGates: n > 0 && (await readGateWatchers(pool, ref)).length > 0,
     ...(isRollingBack && { rollbackVersions: await readRollbackVersions(pool, ref) }),
   };
 }
 
-/** Undefined while the new decisions can wait. */
+/** Loads the rollout only if its new decisions are due to be recorded in the history. */
 export async function loadIfDue(deps: Deps, ref: RolloutRef): Promise<Loaded | undefined> {
   if (ref.recordedId === undefined) return undefined;
   const stored = await readDecisions(deps.pool, ref, ref.recordedId);

@@ -6,7 +6,7 @@ import { ApplicationFailure, ApplicationFailureCategory } from "@temporalio/comm
 import type { Line } from "../../domain/story/decisions.ts";
 
 export const recordActivities = {
-  /** Its input has the whole text and the details. */
+  /** Does nothing. The history records the input, which has the full text and the details. */
   decision: async (_event: Line & { at: string }): Promise<void> => undefined,
 
   /** Always fails, so that the timeline shows it in red. */

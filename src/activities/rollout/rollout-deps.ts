@@ -15,7 +15,7 @@ export type RolloutDeps = {
   client: Client;
   now: () => Date;
   log: Pick<Logger, "info" | "warn" | "error">;
-  /** Copies that an artifact needs before a wave starts; the contract's default when absent. */
+  /** Copies that an artifact needs before a wave starts. If absent, the default of `artifactReadiness` applies. */
   minCopies?: number;
   /** Set it only where a worker runs the artifact activities. */
   fetchesRollbackArchives?: boolean;
@@ -26,16 +26,19 @@ export type RolloutDeps = {
   timings?: Timings;
   /** Waves that wait for this long are parked. Set it only in a process that runs `keepWakingWaves`. */
   parkAfterMs?: number;
-  /** For links in histories. Absent: they are relative. */
+  /** The base URL of links in workflow histories. If absent, links are relative. */
   publicUrl?: string | undefined;
 };
 
-/** Why a fleet's executor cannot be used now; null: it can. */
+/** Returns a check that reports why an executor is unusable, or null if it is usable. */
 export const whyUnusable: (deps: Pick<RolloutDeps, "executors">) => ExecutorCheck["whyUnusable"] = ({
   executors = NO_SECRETS_ALLOWED,
 }) => executors.whyUnusable;
 
-/** A rollout that a workflow was started for has a row; if it is gone, no retry brings it back. */
+/**
+ * Throws a non-retryable failure if the rollout's row is missing. The row is written before the workflow starts, so a
+ * retry cannot help.
+ */
 export function mustView(view: RolloutView | undefined, fleet: string, n: number): RolloutView {
   if (view !== undefined) return view;
   throw ApplicationFailure.create({

@@ -96,10 +96,10 @@ export function createStepActivities(deps: RolloutDeps) {
 const isOutdated = (row: RolloutRow | undefined, outcome: FinalState, run: number | undefined): boolean =>
   run !== undefined && (run !== row?.run || (outcome === "aborted" && row.ending !== "abort"));
 
-/** The clock that ended the wait is Temporal's, and may be ahead of this one. */
+/** Tolerance for clock skew: the approval timer runs on Temporal's clock, which may be ahead of this process's. */
 const SKEW_MS = 60_000;
 
-/** The wave whose approval has not come although its time is over. */
+/** The name of the wave whose approval has timed out, if any. */
 async function waitingFor(tx: Db, row: RolloutRow, now: Date): Promise<string | undefined> {
   const { waiting } = await readControlView(tx, row);
   const timeoutMs = row.policy.approvalTimeoutMs;

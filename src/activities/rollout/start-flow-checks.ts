@@ -1,4 +1,4 @@
-/** Freezes the baselines of hosts that were just offered a change, and of the control hosts for their wave. */
+/** Records the baselines of hosts that were just offered a change, and of their wave's comparison hosts. */
 import {
   BASELINE_MS,
   baselineOf,
@@ -67,7 +67,7 @@ async function addComparisonHosts(
   now: Date,
 ): Promise<void> {
   const fromMs = now.getTime();
-  // Some of them have no traffic.
+  // Read extra candidates, because some have no traffic.
   const candidates = await findComparisonHosts(tx, wave, { like, now, limit: 5 * MAX_COMPARISON_HOSTS });
   const history = await readFlowSamples(
     tx,

@@ -31,7 +31,7 @@ import type { RolloutDeps } from "./rollout-deps.ts";
 import { readStanding } from "./wave-gates.ts";
 
 export type WaveRef = RolloutRef & { k: number };
-/** `view`: the workflow should pass it on, because the rollout has new decisions or has moved on. */
+/** `view` is set if the rollout has new decisions or a new state. The workflow should then publish it. */
 type Reported = { view?: Loaded | undefined };
 
 export function createTargetActivities(deps: RolloutDeps) {
@@ -39,8 +39,8 @@ export function createTargetActivities(deps: RolloutDeps) {
   const agendas = createAgendas(deps);
   return {
     /**
-     * Counts wave `k` now and starts it, or asks for its approval, or skips it when it is empty. Under a hold or at an end
-     * nothing starts. Returns the rollout as it is afterwards.
+     * Picks the hosts of wave `k` and starts it, requests its approval, or skips it if it is empty. Nothing starts
+     * while the rollout is held or ending. Returns the updated rollout.
      */
     async openWave({ k, ...ref }: WaveRef): Promise<Loaded> {
       const { fleet, n } = ref;
@@ -106,7 +106,7 @@ async function startWave(tx: Db, row: RolloutRow, k: number, known: Survey | und
   const survey = known ?? (await surveyHosts(tx, row, now));
   const { hosts, dependsOnExpected } = await chooseHosts(tx, row, wave, next === undefined, survey, now);
   const { phases } = await countWave(tx, { fleet, n, k, direction: "forward" });
-  // After a retry a wave may have only hosts that it updated before. It still owes its bake.
+  // After a retry, a wave may contain only hosts that it already updated. It must still bake.
   const updated = Object.values(phases).reduce((sum, count) => sum + count, 0) - (phases.cancelled ?? 0);
   const picked = hosts.length + (phases.pending ?? 0) || updated;
   // A fleet that is scaled to zero must not skip its waves: this one waits for the next host.
@@ -129,7 +129,10 @@ async function startWave(tx: Db, row: RolloutRow, k: number, known: Survey | und
   await setWave(tx, fleet, n, k, size === 0 ? "skipped" : "running", now, size);
 }
 
-/** Updated hosts have got worse since their wave ended. Watching the wave `before` again waits for them, or holds the rollout. */
+/**
+ * Whether updated hosts have degraded since wave `before` ended. The caller then reopens that wave, which waits for
+ * them to recover or holds the rollout.
+ */
 async function hasLostEvidence(
   tx: Db,
   row: RolloutRow,

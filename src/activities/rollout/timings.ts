@@ -1,4 +1,4 @@
-/** The pauses that limit the engine's load. No result depends on them, so tests may shorten them. */
+/** The delays that limit the engine's load. No result depends on them, so tests may shorten them. */
 export type Timings = {
   /** A waiting activity works at most this often, however many notifications come. */
   leastWakeMs: number;
@@ -8,7 +8,10 @@ export type Timings = {
   coalesceMs: number;
   /** A host without its artifact, or without a live updater, is checked again after this time. */
   postponeMs: number;
-  /** A watcher evaluates all attempts in flight this often, in case a notification was lost. Less often if they are many. */
+  /**
+   * A watcher evaluates all attempts in flight this often, in case a notification was lost. The interval grows with the
+   * number of attempts.
+   */
   sweepMs?: number;
   /** A waiting activity checks at least this often, with or without a notification. */
   longestWaitMs?: number;

@@ -65,10 +65,10 @@ function createCheck(deps: RolloutDeps, input: WatchGatesInput): (round: Round) 
     if (health === "stopped" || standing === "reopened") return { result: "again" };
     const measurements = await readLateMeasurements(pool, name);
     if (health !== "idle" || standing !== "idle" || measurements.length > 0) workedMs = elapsedMs;
-    // While a wave runs, it reports the decisions.
+    // While a wave is open, that wave's watcher reports the decisions.
     const isWaveOpen = (await readWaves(pool, name.fleet, name.n)).some(isOpen);
     const reportMs = (isWaveOpen ? null : await readReportDueMs(pool, name, input.recordedId)) ?? Infinity;
-    // A lost attempt may have stopped the rollout.
+    // Return at once on an activity retry: the previous try may have stopped the rollout before its result was lost.
     const mustReturn = reportMs <= at.getTime() || elapsedMs >= input.quantumMs || activityInfo().attempt > 1;
     if (mustReturn) return queries.isBusy() ? { nextMs: at.getTime() } : { result: "again" };
     await queries.start(measurements.filter(({ dueMs }) => dueMs <= at.getTime()));
@@ -99,7 +99,7 @@ async function checkHealth(
   return seen.isStopped ? "stopped" : "checked";
 }
 
-/** Between waves: runs the data flow checks, and reopens the last wave if its evidence no longer stands. */
+/** Between waves: runs the data flow checks, and reopens the last wave if its gates no longer pass. */
 async function checkStanding(
   { pool }: RolloutDeps,
   row: RolloutRow,
@@ -132,7 +132,10 @@ async function waveToReopen(db: Db, row: RolloutRow, now: Date): Promise<number 
 
 type Queries = { start(due: Awaited<ReturnType<typeof readLateMeasurements>>): Promise<void>; isBusy(): boolean };
 
-/** A slow provider must not delay the other checks, so measurements run beside them. `start` throws what an earlier one threw. */
+/**
+ * A slow provider must not delay the other checks, so measurements run in the background. `start` rethrows the error of
+ * an earlier measurement.
+ */
 function createQueries(deps: RolloutDeps): Queries {
   const running = new Set<string>();
   const errors: unknown[] = [];

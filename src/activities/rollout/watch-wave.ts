@@ -24,7 +24,7 @@ import { OFFER_BATCH } from "../../domain/rollout/offer-queues.ts";
 export type { Seen, WatchInput };
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** The wave is checked this often without a known cause, and pages get a delayed event after a second. */
+/** `LOOK_MS`: the polling interval of the wave. `ANNOUNCE_MS`: the delay before the web UI is notified of a change. */
 const [LOOK_MS, ANNOUNCE_MS] = [4_000, 1_000];
 /** While attempts are in flight, reports of other hosts cause a check at most this often. */
 const BUSY_LOOK_MS = 1_000;
@@ -51,13 +51,14 @@ class WaveWatch {
   #row: RolloutRow | undefined;
   #look: Look = { counts: {}, nextMs: null };
   #lookedMs = -NEVER;
-  /** Since the last check: a slot became free or a rollout of the fleet changed; a host that is not in flight changed. */
+  /** True if a slot became free or a rollout of the fleet changed since the last check. */
   #isStale = true;
+  /** True if a host that is not in flight changed since the last check. */
   #haveOthersChanged = false;
   #announceMs = NEVER;
   /** When the next data flow check is due. */
   #flowMs = NEVER;
-  /** No pass starts earlier, unless the rollout itself has changed, as by a control. */
+  /** The earliest start of the next pass. A change to the rollout itself, such as a control, resets it. */
   #restsUntilMs = 0;
   #beatMs = performance.now() + BEAT_MS;
   #opened = 0;
@@ -77,7 +78,7 @@ class WaveWatch {
       hear(payload);
       return this.#dueMs() < wakeMs;
     };
-    // The agenda subscribed earlier, so it has heard a notification before these run.
+    // The agenda subscribed first, so it has already processed a notification when these handlers run.
     const alarm = createChangeWaiter(
       this.#deps,
       {
@@ -179,7 +180,7 @@ class WaveWatch {
     const nowMs = now().getTime();
     const isSweep = agenda.isSweepDue(nowMs);
     if (isSweep) agenda.beginSweep(nowMs);
-    // Offers are opened between two watchers, so the first pass learns of them.
+    // The first pass also reads the hosts in flight, because offers may have opened since the previous watcher.
     if (isSweep || this.#row === undefined) {
       this.#row = await readRollout(pool, fleet, n);
       agenda.setInFlight(await indexTransaction(pool, (tx) => hostsInFlight(tx, fleet, n)), nowMs, isSweep);
@@ -193,7 +194,7 @@ class WaveWatch {
       agenda.schedule(host, atMs);
       this.#isStale ||= atMs === null;
     }
-    // While many waves run, the sweep `announceChanges` sends the delayed events of all.
+    // While many waves run, the sweep `announceChanges` sends the delayed events for all of them.
     if (hasMoved && agenda.slowdown === 1) this.#announceMs = Math.min(this.#announceMs, now().getTime() + ANNOUNCE_MS);
   }
 

@@ -26,7 +26,7 @@ import { readGates } from "./wave-gates.ts";
 
 export type Decided = { decision: WaveDecision; facts: WaveFacts; wave: WaveRow | undefined };
 
-/** `k` null: the whole rollout. */
+/** Decides for wave `k`, or for the entire rollout if `k` is null. */
 export async function readDecision(
   db: Db,
   row: RolloutRow,
@@ -76,7 +76,10 @@ export async function readDecision(
   return { decision: decideWave(facts), facts, wave };
 }
 
-/** Catch-up returns the hosts that a revert or a rollback misses, so an offline host must not delay the next change. */
+/**
+ * A revert or rollback skips offline hosts, so that they do not delay the next change. Catch-up restores them when they
+ * reconnect.
+ */
 function offlinePolicyOf({ isRevert, ending, policy: { offline } }: RolloutRow): WaveFacts["policy"] {
   if (ending === "rollback")
     return { action: "skip", afterMs: Math.min(offline.afterMs ?? Infinity, ROLLBACK_WAIT_MS) };
@@ -85,7 +88,10 @@ function offlinePolicyOf({ isRevert, ending, policy: { offline } }: RolloutRow):
 
 export const needsEvidence = (row: RolloutRow, wave: WaveRow): boolean => !row.isRevert && !wave.isEvidenceWaived;
 
-/** Decides again on the locked rollout, since a retry or a joiner may have come. Returns whether the wave has ended. */
+/**
+ * Decides again under the rollout's lock, because a retry or a joining host may have changed the wave. Returns whether
+ * the wave has ended.
+ */
 export async function advanceWave(pool: Pool, name: RolloutName, k: number, now: Date): Promise<boolean> {
   let hasEnded = false;
   await transaction(pool, (tx) =>
@@ -118,7 +124,7 @@ async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts }:
   if (decision.do === "hold_no_evidence") await hold(tx, row, "no_evidence", decision.reason, now, decision.lacks);
 }
 
-/** Keeps the figures on which a wave began its bake or ended. */
+/** Records the host counts and data flow figures with which a wave began its bake or ended. */
 async function recordVerdict(
   tx: Db,
   row: RolloutRow,
@@ -140,7 +146,7 @@ async function recordVerdict(
   await recordDecision(tx, row, { kind: "verdict", ...verdict }, now);
 }
 
-/** A hold that is set already only gets the new reason. */
+/** Sets a hold, with a notification and an audit entry. If the hold is already set, only its reason is updated. */
 export async function hold(
   tx: Db,
   row: RolloutRow,
@@ -155,7 +161,7 @@ export async function hold(
     [kind]: { at: holds[kind]?.at ?? now.toISOString(), by: "system", reason, ...(lacks && { lacks }) },
   });
   if (holds[kind] !== undefined) return;
-  // A threshold has notified people already.
+  // Users were already notified of a threshold hold.
   if (holds.threshold === undefined)
     await notePaused(tx, row, describeHolds({ [kind]: { at: "", by: "system", reason } }), now);
   const entry = { principal: "system", action: `rollout.${kind}`, object: `rollout/${fleet}/${n}` };

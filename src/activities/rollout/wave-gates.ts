@@ -16,7 +16,7 @@ import { checkUpdatedHosts } from "../../store/rollout/updated-hosts-check.ts";
 export type GateContext = {
   row: RolloutRow;
   waves: readonly WaveRow[];
-  /** The wave that is to end. Undefined between waves. */
+  /** The open wave that the gates must let end. Undefined between waves. */
   wave: WaveRow | undefined;
   /** How many connected hosts of the wave are still pending or in flight. */
   working: number;
@@ -34,7 +34,7 @@ export async function readGates(db: Db, context: GateContext): Promise<Pick<Wave
   };
 }
 
-/** Between waves: whether the evidence from the ended ones still stands. */
+/** Evaluates the gates between waves, to check that the ended waves still pass. */
 export async function readStanding(
   db: Db,
   row: RolloutRow,

@@ -18,7 +18,7 @@ import { checkRegressions } from "../rollout/advance-attempts.ts";
 import type { Sweep } from "./sweep.ts";
 
 const FORGET_BATCH = 1_000;
-/** Each batch makes the planner run. */
+/** The minimum time between batches of forgotten hosts, because each batch triggers a plan. */
 const FORGET_EVERY_MS = 10_000;
 /** A process that has not checked for this long cannot know how long the server was down. */
 const UNOBSERVED_MS = 30_000;

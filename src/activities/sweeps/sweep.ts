@@ -7,7 +7,7 @@ export type Sweep = {
   run(round: Round): Promise<unknown>;
 };
 
-/** An item that throws does not keep the others from their turn. The first error is thrown at the end. */
+/** Runs `work` for every item, even if some fail. Throws the first error at the end. */
 export async function forEachAlone<T>(
   items: readonly T[],
   beat: () => void,

@@ -1,6 +1,7 @@
 /**
- * The jobs that belong to no open rollout. Each is an activity of the workflow `sweeps`, and fails alone. To keep an idle
- * installation cheap, one activity checks which of them have work, and a sweep runs only while it has.
+ * The jobs that belong to no open rollout. Each is an activity of the workflow `sweeps`, and fails independently. To
+ * keep an idle installation cheap, one activity checks which of them have work, and a sweep runs only while it has
+ * work.
  */
 import { transaction } from "../../store/database.ts";
 import { hasNewHosts } from "../../store/agent/first-installs.ts";

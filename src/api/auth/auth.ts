@@ -42,7 +42,7 @@ export type AuthDeps = {
   now: () => Date;
   apiTokens: boolean;
   publicUrl: string;
-  /** Whether browsers reach us by https. */
+  /** Whether browsers reach the server over HTTPS. */
   secure: boolean;
   limits: Limits;
 };

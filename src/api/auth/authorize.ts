@@ -67,18 +67,21 @@ export function fleetInBody(request: FastifyRequest): string | undefined {
   return dnsName.safeParse((request.body as { fleet?: unknown } | null | undefined)?.fleet).data;
 }
 
-/** The check before the body is read: does the caller have the route's role anywhere that counts? */
+/**
+ * Runs before the body is read. Rejects a caller that has the route's role neither globally nor on any fleet that could
+ * apply.
+ */
 export function authorizeRoute(request: FastifyRequest): void {
   if (permittedFleets(request)?.length !== 0) return;
   const scope = scopeOfRequest(request);
-  // Only the body says whether a fleet role would help, so `authorizeFleet` refuses.
+  // The fleet is named in the body, so leave the refusal to `authorizeFleet`.
   if (scope === "body" && rightsOfRequest(request).fleetRoles !== undefined) return;
   const fleet = fleetInPath(request);
   if (fleet !== undefined) throw forbidden(request, { fleet });
   throw forbidden(request, scope === "global" ? "global" : scope === "shared" ? "any" : "affected");
 }
 
-/** The check of the fleet that the request is about. The request is parsed, but not yet validated. */
+/** Checks the caller's role on the fleets that the request affects. The request is parsed, but not yet validated. */
 export async function authorizeFleet(request: FastifyRequest, db: Db): Promise<void> {
   if (permittedFleets(request) === null) return;
   requireFleets(request, await fleetsOfRequest(request, db));
@@ -86,7 +89,10 @@ export async function authorizeFleet(request: FastifyRequest, db: Db): Promise<v
   if (rollout !== undefined) requireFleets(request, await readRollbackReach(db, rollout));
 }
 
-/** The rollout that the request rolls back, or previews the rollback of. Validation rejects what does not parse here. */
+/**
+ * The rollout that the request rolls back, or previews the rollback of. Undefined for malformed parameters, which
+ * validation rejects later.
+ */
 async function rolledBackBy(request: FastifyRequest, db: Db): Promise<{ fleet: string; n: number } | undefined> {
   const { name, control } = request.params as { name?: string; control?: string };
   const retried = control === "retry" ? rolloutParams.safeParse(request.params).data : undefined;

@@ -19,7 +19,10 @@ export type HostSecrets = {
   read(secret: string): DecryptedSecret | undefined;
 };
 
-/** The last is `RANDOM.PROOF`. Release 0.3.0 wrote only `RANDOM`, and fails on a seventh element. */
+/**
+ * The last element has the form `RANDOM.PROOF`. The proof cannot be a seventh element, because release 0.3.0, which
+ * wrote only `RANDOM`, would fail on it.
+ */
 const Contents = z.tuple([z.guid(), z.guid(), z.string(), z.array(z.guid()), z.number(), z.string()]);
 const encode = (bytes: Buffer): string => HOST_SECRET_PREFIX + bytes.toString("base64url");
 const proofCipher = (tokenHash: Buffer): ConfigCipher => createConfigCipher([tokenHash], "myriarch host proof v1");
@@ -38,7 +41,8 @@ export function createHostSecrets(keys: Keys): HostSecrets {
     read(secret) {
       if (!isHostSecret(secret)) return undefined;
       const bytes = Buffer.from(secret.slice(HOST_SECRET_PREFIX.length), "base64url");
-      // Another spelling of the same bytes has another hash, and would look like a lost secret.
+      // Accept only the canonical encoding. Any other has a different hash, and would look like a secret lost in a
+      // restore.
       const plain = encode(bytes) === secret ? cipher.open(bytes) : undefined;
       if (plain === undefined) return undefined;
       const [host, tokenId, hostName, claims, issuedAtMs, tail] = Contents.parse(JSON.parse(plain.toString()));

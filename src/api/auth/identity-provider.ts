@@ -25,7 +25,7 @@ type Deps = {
   settings: Omit<OidcSettings, "clientSecret" | keyof SignInRules>;
   clientSecret: string | undefined;
   publicUrl: string;
-  /** Plain http towards the provider, in development. */
+  /** Allows plain HTTP to the provider. For development only. */
   allowHttp: boolean;
   now: () => Date;
 };
@@ -123,7 +123,7 @@ async function discover(deps: Deps, skewS: number): Promise<oidc.Configuration> 
   }
 }
 
-// oxlint-disable-next-line typescript/no-deprecated -- marked so that it stands out; only in mode: development
+// oxlint-disable-next-line typescript/no-deprecated -- deprecated only to stand out; used in development mode only
 const allowHttp = oidc.allowInsecureRequests;
 
 const authenticationOf = ({ settings, clientSecret: secret }: Deps): oidc.ClientAuth => {
@@ -138,10 +138,13 @@ const authenticationOf = ({ settings, clientSecret: secret }: Deps): oidc.Client
 /** The library's error codes for an invalid response. */
 const UNFIT =
   /^OAUTH_(INVALID_RESPONSE|JWT_CLAIM_COMPARISON_FAILED|JSON_ATTRIBUTE_COMPARISON_FAILED|KEY_SELECTION_FAILED)$/;
-/** What providers answer to a code that was used, is foreign or too old. */
+/** The OAuth error for an authorization code that is used, expired or issued to another client. */
 const CODE_REFUSED = "invalid_grant";
 
-/** The provider's errors by their codes only: texts and parameters of its answers may hold codes and tokens. */
+/**
+ * Converts a provider error using only its error code, because the response's text and parameters may contain
+ * authorization codes and tokens.
+ */
 function explain(error: unknown): Failure {
   if (error instanceof oidc.AuthorizationResponseError && error.error === "invalid_scope") {
     const because =
@@ -196,7 +199,7 @@ function refusalOf(error: unknown): string | undefined {
 
 const codeText = (code: string): string => (/^[\w.-]{1,60}$/.test(code) ? code : "an error");
 
-/** For the log: name, code and text of an error without what the library attaches to it. */
+/** Copies an error's name, code and message for the log, without the response data that the library attaches. */
 const plain = (error: unknown): Error => {
   if (!(error instanceof Error)) return new Error("unknown");
   const { code, cause } = error as { code?: unknown; cause?: unknown };

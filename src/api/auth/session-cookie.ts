@@ -10,7 +10,9 @@ const signInCookieName = (secure: boolean, state: string): string =>
 /** Limits concurrent sign-ins per browser, to keep the cookie header short. */
 const SIGN_INS_AT_ONCE = 4;
 
-/** Values of all cookies; a name that comes twice has its first value, as browsers send the closest first. */
+/**
+ * All cookies by name. For a repeated name the first value wins, because browsers send the most specific cookie first.
+ */
 function cookiesOf(request: FastifyRequest): Map<string, string> {
   const found = new Map<string, string>();
   for (const pair of (request.headers.cookie ?? "").split(/; */)) {
@@ -39,7 +41,10 @@ const addCookie = (reply: FastifyReply, { name, value, maxAgeS, sameSite, secure
 export const setSessionCookie = (reply: FastifyReply, value: string, maxAgeS: number, secure: boolean): FastifyReply =>
   addCookie(reply, { name: sessionCookieName(secure), value, maxAgeS, sameSite: "Strict", secure });
 
-/** `Lax`: the provider sends the browser back to us. Each sign-in has its own, so that two tabs do not disturb each other. */
+/**
+ * The cookie is `SameSite=Lax`, so that it is sent when the provider redirects back. Each sign-in has its own cookie,
+ * so that two tabs do not interfere.
+ */
 export function setSignInCookie(
   request: FastifyRequest,
   reply: FastifyReply,

@@ -27,7 +27,7 @@ export const signInProblemPage = (it: SignInProblem): string => `<!doctype html>
 </html>
 `;
 
-/** Colours and measures of the whole product. */
+/** The stylesheet of the sign-in error page, with the web UI's colors and sizes. */
 export const SIGN_IN_STYLE = `:root { color-scheme: light dark; --ground: #F7F8FA; --surface: #FFFFFF; --text: #14181F; --faint: #616B7C; --line: #D5DAE2; --link: #0B57C2; --primary: #0B57C2; }
 @media (prefers-color-scheme: dark) { :root { --ground: #0E1116; --surface: #161B22; --text: #E8ECF2; --faint: #94A0B1; --line: #2C3540; --link: #7DB4FF; --primary: #2B66CC; } }
 body { margin: 0; background: var(--ground); color: var(--text); font: 16px/24px system-ui, sans-serif; }

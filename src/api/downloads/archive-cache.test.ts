@@ -63,7 +63,7 @@ test("concurrent downloads and ranges share one fill, and get no byte before it 
   expect(calls).toEqual(["fill a"]);
 });
 
-test("a host that leaves does not end the fill for the others", async () => {
+test("a host that disconnects does not cancel the cache fill for other hosts", async () => {
   const cache = create(SIZE);
   const left = new AbortController();
   const first = cache.open({ ...A, start: 0, end: SIZE }, left.signal);
@@ -72,7 +72,7 @@ test("a host that leaves does not end the fill for the others", async () => {
   expect(calls).toEqual(["fill a"]);
 });
 
-test("a failed fill fails its downloads, frees its room and is tried again", async () => {
+test("a failed cache fill fails its downloads, frees its space and is retried", async () => {
   const cache = create(SIZE);
   fillEnds = Promise.reject(new Error("no source"));
   const results = await Promise.allSettled([download(cache, A), download(cache, A)]);
@@ -82,7 +82,7 @@ test("a failed fill fails its downloads, frees its room and is tried again", asy
   expect(calls).toEqual(["fill a", "fill a"]);
 });
 
-test("an archive above the bound is streamed, evicts nothing, and is reported once", async () => {
+test("an archive larger than the cache is streamed, evicts nothing, and is reported once", async () => {
   const cache = create(SIZE);
   await download(cache, A);
   vi.advanceTimersByTime(PROTECTED_MS);
@@ -90,12 +90,12 @@ test("an archive above the bound is streamed, evicts nothing, and is reported on
   expect(calls).toEqual(["fill a", "full large", "stream large 0", "stream large 0"]);
 });
 
-test("a bound of 0 streams everything without a warning", async () => {
+test("a cache size of 0 streams everything without a warning", async () => {
   await download(create(0), A, 5);
   expect(calls).toEqual(["stream a 5"]);
 });
 
-test("archives in demand stay; later, the least recently requested one makes room", async () => {
+test("recently requested archives are not evicted; later, the least recently requested one is", async () => {
   const cache = create(2 * SIZE);
   for (const it of [A, B, A, C]) await download(cache, it);
   expect(calls.splice(0)).toEqual(["fill a", "fill b", "full c", "stream c 0"]);
@@ -104,7 +104,7 @@ test("archives in demand stay; later, the least recently requested one makes roo
   expect(calls).toEqual(["fill c", "stream b 0"]);
 });
 
-test("a fill in progress counts against the bound and is not evicted", async () => {
+test("a fill in progress counts against the cache size and is not evicted", async () => {
   const verified = Promise.withResolvers<void>();
   fillEnds = verified.promise;
   const cache = create(SIZE);
@@ -125,7 +125,7 @@ test("a slow download of an evicted archive keeps its block and continues from a
   expect(calls).toEqual(["fill a", "fill b", `stream a ${BLOCK_BYTES}`]);
 });
 
-test("an archive is freed when it has been idle, but not under a slow download", async () => {
+test("an idle archive is freed, but not while a slow download is reading it", async () => {
   const cache = create(SIZE);
   const slow = await begin(cache, A);
   vi.advanceTimersByTime(3 * IDLE_MS);

@@ -11,14 +11,16 @@ export type OpenRange = (range: ArchiveRange, signal: AbortSignal) => Promise<As
 export type WriteAt = (bytes: Uint8Array, offset: number) => void;
 
 export type CacheDeps = {
-  /** 0: every download is streamed. */
+  /** The cache size. With 0, every download is streamed. */
   cacheBytes: number;
-  /** Resolves when the last bytes written at each offset are the verified archive. */
+  /**
+   * Writes the archive through `write`, possibly more than once. Resolves when the written bytes have been verified.
+   */
   load: (archive: Archive, write: WriteAt) => Promise<unknown>;
   /** Serves what is not in the cache. */
   stream: OpenRange;
   nowMs: () => number;
-  /** An archive is streamed for lack of room. At most once in ten minutes. */
+  /** Called when an archive is streamed because the cache is full, at most once in ten minutes. */
   onFull: (archive: Archive) => void;
 };
 
@@ -124,7 +126,7 @@ export class ArchiveCache {
     this.entries.delete(entry.sha256);
     clearTimeout(entry.expiry);
     const blocks = entry.blocks.splice(0);
-    // An idle process may not collect garbage for hours. Blocks that a socket may still be sending must wait for that.
+    // Free the memory now: an idle process may not collect garbage for hours. Skip this if a socket may be sending it.
     if (entry.readers === 0) for (const block of blocks) block.buffer.transfer(0);
   }
 

@@ -21,7 +21,7 @@ test.each([
   ["not a url", ["http://fleet.example.com"], PUBLIC],
   ["", ["http://fleet.example.com"], PUBLIC],
   [undefined, ["http://fleet.example.com"], PUBLIC],
-])("an updater that reached %s may use %j: it downloads from %s [U104][U105]", (endpoint, bases, expected) => {
+])("an updater connected to %s, with agentBaseUrls %j, downloads from %s [U104][U105]", (endpoint, bases, expected) => {
   expect(chooseBaseUrl(endpoint, bases, PUBLIC)).toBe(expected);
 });
 

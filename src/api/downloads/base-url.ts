@@ -3,9 +3,9 @@
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "ws:": "80", "https:": "443", "wss:": "443" };
 
 /**
- * The first of `agentBaseUrls` whose host and port equal those of the updater's
- * `dev.myriarch.updater.server_endpoint` (compared without case, default ports filled in), else `publicUrl`.
- * The answer has no trailing slash. An endpoint that is no URL matches nothing.
+ * The first of `agentBaseUrls` whose host and port equal those of the updater's `dev.myriarch.updater.server_endpoint`
+ * (compared without case, default ports filled in), else `publicUrl`. The result has no trailing slash. An endpoint
+ * that is not a URL matches nothing.
  */
 export function chooseBaseUrl(
   serverEndpoint: string | undefined,

@@ -34,7 +34,7 @@ export async function checksumChunks(
   return got === sha256 ? { sizeBytes, sums } : { wrong: `the copy has SHA-256 ${got}` };
 }
 
-/** A source gave other bytes than the artifact's. */
+/** A source returned bytes that do not match the artifact. */
 export class ChecksumMismatch extends Error {
   override readonly name = "ChecksumMismatch";
 }

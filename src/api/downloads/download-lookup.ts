@@ -1,4 +1,6 @@
-/** Reads what authorizes downloads in batches, so that thousands of hosts at once use one connection of the pool. */
+/**
+ * Batches the authorization lookups of downloads, so that thousands of concurrent hosts use one database connection.
+ */
 import { readDownloadables, type Downloadable } from "../../store/artifact/downloads.ts";
 import type { Pool } from "../../store/database.ts";
 import { createBatchedLookup } from "../opamp/admission/batched-lookup.ts";

@@ -11,10 +11,10 @@ const claims = {
 const token = mintDownloadToken(key, claims);
 
 describe("download tokens", () => {
-  test("a token says for which artifact and which agent it was minted, and when [U34]", () => {
+  test("a token carries its artifact, its agent and its issue time [U34]", () => {
     expect(readDownloadToken([key], token)).toEqual(claims);
   });
-  test("during a rotation the second key counts too", () => {
+  test("a token signed with the second key is accepted during a key rotation", () => {
     expect(readDownloadToken([randomBytes(32), key], token)).toEqual(claims);
   });
   test("a token signed with another key is rejected", () => {

@@ -15,7 +15,7 @@ type Deps = {
   log: { error(fields: object, message: string): void };
 };
 
-/** Never fails: what goes wrong is logged, and the depot's own scrub finds the copy later. */
+/** The report never throws. An error is logged, and the depot's own scrub finds the copy later. */
 export const createCorruptCopyReport =
   ({ pool, depotClient, wakeReplication, log }: Deps) =>
   async (fault: SourceFault): Promise<void> => {
@@ -24,7 +24,7 @@ export const createCorruptCopyReport =
     log.error(fault, `${what}; failing over (no host received bad data)`);
     try {
       const depot = await depotById(pool, node);
-      if (depot === undefined) return; // the staging of this host
+      if (depot === undefined) return; // the source was this host's staging folder
       const client = depotClient(depot);
       await client.suspect(sha256);
       const { findings } = await client.status();

@@ -16,7 +16,7 @@ const sha256 = createHash("sha256").update(WHOLE).digest("hex");
 const folder = mkdtempSync(join(tmpdir(), "myriarch-stream-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** What a source does with what it is asked for. */
+/** The faults and the chunk size of a fake source. */
 type Source = { flip?: number; cutAt?: number; chunk?: number; short?: number; away?: boolean };
 let asked: { node: string; offset: number }[];
 let switched: SourceFault[];
@@ -56,7 +56,7 @@ const create = (more: Partial<StreamDeps> = {}) =>
     onWrong: (fault) => void wrong.push(fault),
     ...more,
   });
-/** What the host gets, and what ended it. */
+/** Downloads a range. Returns the bytes received, and the error that ended the download, if any. */
 async function take(
   streams: ReturnType<typeof create>,
   start = 0,
@@ -118,14 +118,14 @@ describe("a stream", () => {
   });
 
   test.each([0, CHUNK_BYTES - 1, CHUNK_BYTES, SIZE - 1])(
-    "with byte %i wrong at one source comes from another one",
+    "fails over when byte %i is corrupt at one source",
     async (flip) => {
       sources = { a: { flip }, b: {} };
       const streams = create();
-      isRight(await take(streams)); // found while it is proved
+      isRight(await take(streams)); // detected by the first full read
       expect(wrong).toMatchObject([{ node: "a" }]);
       sources = { b: { flip }, a: {} };
-      isRight(await take(streams, 5), 5); // found in the stream; a is asked last, and then first
+      isRight(await take(streams, 5), 5); // detected while streaming from b; falls back to a
       expect(wrong.map(({ node }) => node)).toEqual(["a", "b"]);
     },
   );
@@ -160,7 +160,7 @@ describe("a stream", () => {
     expect(await take(streams)).toEqual({ bytes: Buffer.alloc(0), error: "artifact_unavailable" });
   });
 
-  test("comes from the staging of this host when it is there and right", async () => {
+  test("is served from this host's staging folder if the copy there is intact", async () => {
     const staging = join(folder, "staging");
     rmSync(staging, { recursive: true, force: true });
     mkdirSync(staging);
@@ -189,7 +189,7 @@ describe("a stream", () => {
     await body.return(undefined);
     asked = [];
     await take(streams);
-    expect(asked).toEqual([{ node: "a", offset: 0 }]); // no stream of it counts any more
+    expect(asked).toEqual([{ node: "a", offset: 0 }]); // a has no open stream, so it is chosen again
   });
 
   test("never sends a wrong byte, and completes if any source is intact [A6]", async () => {

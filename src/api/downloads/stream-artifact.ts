@@ -36,9 +36,9 @@ export type SourceFault = {
 };
 export type StreamDeps = Pick<CacheDeps, "cacheBytes" | "onFull"> & {
   reader: DepotReader;
-  /** Nodes that have the digest, best first. */
+  /** The depots that have the artifact, best first. */
   sources: (sha256: string) => Promise<{ node: string; readUrl: string }[]>;
-  /** Staging of a worker on this host. */
+  /** The staging folder of a worker on this host. */
   stagingDir: string;
   nowMs: () => number;
   /** A source failed; the next one takes over. */
@@ -48,7 +48,7 @@ export type StreamDeps = Pick<CacheDeps, "cacheBytes" | "onFull"> & {
 };
 type Opened = { node: string; body: Readable };
 
-/** Artifacts whose sums are kept: 16 KiB per GiB of each. */
+/** How many artifacts' chunk checksums are cached. They take 16 KiB per GiB of artifact. */
 const KNOWN_ARTIFACTS = 64;
 /** How long a corrupt source is tried last, which leaves time for a scrub or repair. */
 const DISTRUST_MS = 10 * 60_000;

@@ -27,8 +27,9 @@ import {
 import { createConfigCipher } from "../opamp/effective-config/encryption.ts";
 
 /**
- * `kept` (default): as above. `own`: the route handles repeats itself (an unanswered control is sent to the workflow
- * again), and only a different request with the same key is rejected. `none`: repeating is harmless.
+ * `kept` (default): the response is stored and replayed. `own`: the route handles repeats itself (an unanswered control
+ * is sent to the workflow again), and only a different request with the same key is rejected. `none`: repeating is
+ * harmless.
  */
 type Idempotency = "kept" | "own" | "none";
 
@@ -37,7 +38,7 @@ declare module "fastify" {
     idempotency?: Idempotency;
   }
   interface FastifyRequest {
-    /** The key that this request holds. */
+    /** The Idempotency-Key that this request has claimed, and the timer that renews its lease. */
     heldKey: { call: CallKey; key: string; renew: NodeJS.Timeout } | null;
   }
 }

@@ -10,7 +10,7 @@ test.each([
   { req: { url: `/login?link=${SECRET}` } },
   { err: new Error(`cannot reach "postgres://user:p@${SECRET}@db/name"`) },
   { said: [{ text: `Bearer ${SECRET}\n"myr_enroll_${SECRET}"` }] },
-])("line %# loses its secret and nothing else", (fields) => {
+])("the logger redacts the secret in case %# and keeps the other fields", (fields) => {
   let line = "";
   const kept = { url: "http://host:80", by: "a@example.com" };
   const log = createLogger({ name: "test", level: "info" }, { write: (text) => void (line = text) });

@@ -73,7 +73,7 @@ declare module "fastify" {
   }
 }
 
-/** Sends one failure; `retry-after` where the catalogue's detail says when. */
+/** Sends a failure as a problem response, with a `Retry-After` header if its detail has `retryAfterS`. */
 function sendProblem(
   reply: FastifyReply,
   request: FastifyRequest,
@@ -131,7 +131,7 @@ const TITLES: Partial<Record<ErrorCode, string>> = {
 /** By default, `reason_required` → `Reason required`. */
 const titleOf = (code: ErrorCode): string =>
   TITLES[code] ?? code.charAt(0).toUpperCase() + code.slice(1).replaceAll("_", " ");
-/** Never the query: it may hold a link or a token. */
+/** The URL without its query string, which may contain a login link or a token. */
 const pathOf = (request: FastifyRequest): string => request.url.split("?")[0] ?? "/";
 
 /** Converts any error to a catalog failure. `maxBytes` is the body limit, for the error message. */

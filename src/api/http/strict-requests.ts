@@ -9,7 +9,7 @@ import { failure } from "../../domain/errors.ts";
 
 declare module "fastify" {
   interface FastifyContextConfig {
-    /** Query parameters that the route has. Absent: it is no part of the described API. */
+    /** The route's query parameters. Absent if the route is not in the OpenAPI document. */
     queryNames?: readonly string[];
   }
 }

@@ -15,14 +15,17 @@ import {
 } from "../../store/events.ts";
 import type { Listener } from "../../store/listen.ts";
 
-/** `stored` can be resumed from; `hint` says that rows of a topic changed; `reset` that something was missed. */
+/**
+ * `stored`: an event from which a stream can resume. `hint`: rows of a topic changed. `reset`: the subscriber missed
+ * events.
+ */
 export type HubEvent =
   | { kind: "stored"; event: StoredEvent }
   | { kind: "hint"; topic: string; at: Date }
   | { kind: "reset"; at: Date };
 
 export type EventHub = {
-  /** Delivers everything after `since` (nothing older without it) until the returned function is called. */
+  /** Delivers all events after `since`, or only new ones without it, until the returned function is called. */
   subscribe(push: (event: HubEvent) => void, since?: Position): Promise<() => void>;
   close(): Promise<void>;
 };

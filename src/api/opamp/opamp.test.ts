@@ -13,7 +13,9 @@ import { seededChance } from "../../../test/support/seeded-chance.ts";
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";
 
 describe("the accept quota", () => {
-  /** Seconds until all of them are in, when each comes back as it was told; `knocks` counts how often they asked. */
+  /**
+   * Simulates a reconnect storm. Returns the seconds until all agents are admitted, and the number of tries (`knocks`).
+   */
   function storm(agents: number, perSecond: number, patience: (seconds: number, chance: number) => number) {
     const random = seededChance(20261130);
     const queue = Array.from({ length: agents }, () => random() * 1000).toSorted((a, b) => a - b);
@@ -48,11 +50,11 @@ describe("the accept quota", () => {
     expect(admit({ tokens: 0, promised: 0, atMs: 0 }, 10, 100, 0).admitted).toBe(true);
   });
   it.each([
-    ["as long as they are told", (seconds: number) => seconds],
-    ["up to half as long again", (seconds: number, chance: number) => seconds * (1 + chance / 2)],
+    ["exactly their Retry-After", (seconds: number) => seconds],
+    ["up to 1.5 times their Retry-After", (seconds: number, chance: number) => seconds * (1 + chance / 2)],
   ])("soon admits a storm of 2,000 agents that wait %s [A2]", (_, patience) => {
     const { seconds, knocks } = storm(2_000, 200, patience);
-    expect(seconds).toBeLessThan(20); // 10 are needed
+    expect(seconds).toBeLessThan(20); // the rate alone needs 10 s
     expect(knocks).toBeLessThan(3 * 2_000);
   });
   it("never delays an agent by more than a minute, and a refusal uses no quota", () => {
@@ -61,13 +63,13 @@ describe("the accept quota", () => {
     expect(refused).toMatchObject({ admitted: false, retryAfterS: 60 });
     expect(admit(refused.quota, 10, 100, 0).admitted).toBe(true);
   });
-  it("a clock that is set back shuts nobody out", () => {
+  it("still admits agents after the clock is set back", () => {
     const before = { tokens: 5, promised: 0, atMs: 3_600_000 };
     expect(admit(before, 10, 0, 0)).toEqual({ admitted: true, quota: { tokens: 4, promised: 0, atMs: 0 } });
   });
 });
 
-describe("sealing", () => {
+describe("configuration encryption", () => {
   const [a, b] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
   const plain = Buffer.from("receivers: {password: planted-secret}");
   it("encrypts, and decrypts with either key of a rotation", () => {
@@ -92,7 +94,7 @@ describe("sealing", () => {
   });
 });
 
-describe("what an offer becomes on the wire", () => {
+describe("the OpAMP message of an offer", () => {
   const artifact = {
     id: "0190a1b2-0000-7000-8000-000000000001",
     fileName: "a b.tar.gz",
@@ -152,7 +154,7 @@ describe("what an offer becomes on the wire", () => {
       "a configuration with an empty hash",
       { kind: "config" as const, configHash: Buffer.alloc(0), body: Buffer.of(1) },
     ],
-  ])("%s is nothing to send", (_, more) => {
+  ])("is not built for %s", (_, more) => {
     expect(sendableOf(offer(more))).toBeUndefined();
   });
 });
@@ -199,7 +201,7 @@ describe("reports", () => {
     expect([it.os, it.arch]).toEqual([goOs, goArch]);
   });
 
-  it("bounds what a hostile agent says", () => {
+  it("limits the size of a hostile agent's attributes", () => {
     const it = record();
     const deep: AnyValue = Array.from({ length: 300 }, () => Array.from({ length: 300 }, () => "x".repeat(50)));
     applyReport(
@@ -216,7 +218,7 @@ describe("reports", () => {
     expect(JSON.stringify(it.attributes).length).toBeLessThan(70_000);
   });
 
-  it("keeps no credential that an error quotes", () => {
+  it("masks credentials in reported errors", () => {
     const it = record();
     const health = {
       healthy: false,

@@ -59,7 +59,7 @@ export type OpampDeps = {
 export type OpampServer = {
   /** Answers WebSocket upgrades at /v1/opamp of this HTTP server. */
   attach(server: Server): void;
-  /** Answers a request at /v1/opamp that is no upgrade: the plain HTTP transport. */
+  /** Answers a request at /v1/opamp that is not an upgrade: the plain HTTP transport. */
   answer(request: IncomingMessage, response: ServerResponse): void;
   /** Disconnects the agents gradually within 10 s, then flushes the buffered writes. */
   close(): Promise<void>;

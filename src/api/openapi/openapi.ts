@@ -11,7 +11,7 @@ nameSchemas();
 type RouteSeen = { method: string; url: string };
 declare module "fastify" {
   interface FastifyInstance {
-    /** Every route, also those that the description leaves out. */
+    /** All routes, including those that the OpenAPI document omits. */
     routesSeen: readonly RouteSeen[];
   }
 }

@@ -14,7 +14,7 @@ import { eventVisibility } from "../../domain/access/visible-events.ts";
 export type EventRouteDeps = {
   hub: EventHub;
   now: () => Date;
-  /** Whether the request's credential is still live: asked at each ping. */
+  /** Whether the request's credential is still valid. Checked at each ping. */
   stillLive: (request: FastifyRequest) => Promise<boolean>;
   /** The ping interval. The web UI counts three missed pings as a lost connection. */
   pingMs?: number;
@@ -66,7 +66,7 @@ async function startStream(
   since: ReturnType<typeof parsePosition>,
 ): Promise<void> {
   const { raw } = reply.hijack();
-  // The client left while its credential was checked. "close" is not repeated, so the stream would never end.
+  // The client disconnected during authentication. "close" has already fired, so the stream would never end.
   if (raw.closed) return;
   raw.writeHead(200, {
     // The headers that every response gets.

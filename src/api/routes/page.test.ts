@@ -18,7 +18,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-describe("with a build", () => {
+describe("with a built web UI", () => {
   beforeEach(async () => {
     mkdirSync(join(folder, "assets"));
     writeFileSync(join(folder, "index.html"), "<p>the pages</p>");
@@ -49,13 +49,13 @@ describe("with a build", () => {
     "does not answer %s with a page",
     async (url) => expect((await app.inject({ url, headers: person })).statusCode).toBe(404),
   );
-  it("does not answer a script that asks for something else with a page", async () => {
+  it("returns 404 instead of the page to a client that does not accept HTML", async () => {
     expect((await app.inject({ url: "/rollouts", headers: { accept: "application/json" } })).statusCode).toBe(404);
   });
 });
 
-describe("without a build", () => {
-  it("says so, what to do, and where the API is", async () => {
+describe("without a built web UI", () => {
+  it("serves a 503 page that explains how to build the UI and links to the API docs", async () => {
     await app.register(pageRoutes(folder));
     for (const url of ["/", "/rollouts/demo/1"]) {
       const answer = await app.inject({ url, headers: person });

@@ -4,7 +4,10 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from "fastify";
 
-/** Names in `assets` carry a hash of their content: they never change. The rest is asked for again each time. */
+/**
+ * Files in `assets` have a content hash in their name, so they are immutable. All other files are revalidated on each
+ * use.
+ */
 const FOR_EVER = "public, max-age=31536000, immutable";
 const ASK_AGAIN = "no-cache";
 

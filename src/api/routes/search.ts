@@ -66,7 +66,7 @@ async function search(
   };
 }
 
-/** Fleets of Git, and others that still have hosts or a history. */
+/** Searches the fleets in Git, and removed fleets that still have hosts or a history. */
 async function findFleets(db: Db, text: string, limit: number, visible: FleetLimit): Promise<Found[]> {
   const [snapshot, known] = [await readSnapshot(db), await knownFleets(db)];
   const described = new Map((snapshot === undefined ? [] : fleets(snapshot)).map((it) => [it.name, it]));

@@ -146,7 +146,7 @@ const countFailing = (pool: Pool): Promise<number | null> =>
   );
 
 const MAX_FAILING = 100;
-/** A workflow's ID and error can name any fleet. */
+/** Replaces a workflow's ID and error for callers without a global role, because they can name any fleet. */
 const hidden = (at: number) => ({ workflowId: `hidden-${at + 1}`, error: "the details require a global role" });
 
 async function showTemporal(

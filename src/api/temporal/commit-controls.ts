@@ -32,9 +32,12 @@ export type CommitCall = {
 type Outcome = CommitControlAnswer["fleets"][number];
 type Answer = Omit<CommitControlAnswer, "hiddenFleets">;
 
-/** The planner and the rollouts move on between the read and the control, so a refused step is planned again. */
+/**
+ * A fleet's state can change between reading it and applying the control, so a refused step is planned again, in up to
+ * this many passes.
+ */
 const PASSES = 3;
-/** The sync reads the history right after each apply. */
+/** How long to poll for the commit history, which the Git sync reads right after it applies a commit. */
 const READING = { polls: 20, ms: 250 };
 
 async function traceWhile(pool: Pool, commit: string, isEarly: (traced: Traced) => boolean): Promise<Traced> {
@@ -73,7 +76,7 @@ const causeOf = ({ now }: CommitDeps, { control, principal, reason }: CommitCall
 
 async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced): Promise<Answer> {
   const outcomes = new Map<string, Outcome>();
-  // A host may have got the change while its rollout was being aborted.
+  // An abort can be followed by a rollback, because a host may have received the change during the abort.
   const isDue = ({ fleet, action }: FleetStep, before = outcomes.get(fleet)?.action): boolean =>
     before === undefined || before === "refused" || (before === "abort" && action === "rollback");
   let [traced, unrelated] = [first, 0];
@@ -84,7 +87,7 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
     // A team can stop a shared commit in its own fleets.
     if (!steps.some(({ fleet }) => isWithin(call.limit, fleet))) call.require(steps.map(({ fleet }) => fleet));
     const due = steps.filter((step) => isDue(step));
-    // Side by side, so that no fleet's stop waits for another fleet's workflow.
+    // Run in parallel, so that no fleet's stop waits for another fleet's workflow.
     const taken = await Promise.all(
       due.map(async (step) =>
         (await isPermitted(deps.pool, call, step)) ? take(deps, call, seen, step) : refused(step, NO_ROLE),
@@ -97,7 +100,8 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
   const missed = fleets.filter(({ action }) => action === "refused").length;
   const notes = await notesOf(deps.pool, traced, unrelated);
   const message = traced.isReading ? UNCERTAIN : [summaryOf(call, fleets.length, missed), ...notes].join(" ").trim();
-  // The user probably took the ID from one of those rollouts, and must not believe that it has stopped.
+  // The user probably took the commit ID from an unrelated rollout. Report incomplete, because that one was not
+  // stopped.
   const isMistaken = fleets.length === 0 && unrelated > 0;
   return { commit: first.status.commit, complete: missed === 0 && !traced.isReading && !isMistaken, message, fleets };
 }
@@ -116,7 +120,9 @@ function summaryOf({ control }: CommitCall, fleets: number, missed: number): str
     : `The ${control} does not cover ${missed} of ${fleets} fleets.`;
 }
 
-/** A rollback follows its hosts into other fleets. */
+/**
+ * Whether the caller may control every affected fleet. A rollback also affects the fleets that its hosts have moved to.
+ */
 async function isPermitted(pool: Pool, { limit }: CommitCall, step: FleetStep): Promise<boolean> {
   const reach = limit !== null && step.action === "rollback" ? await readRollbackReach(pool, step.rollout) : [];
   return [step.fleet, ...reach].every((fleet) => isWithin(limit, fleet));

@@ -6,7 +6,10 @@ import type { RolloutName } from "../../store/artifact/releases.ts";
 
 const WITHIN_MS = 2_000;
 
-/** Whether all were notified. Offers stop without a workflow, but a waiting rollout resumes only when notified. */
+/**
+ * The returned function resolves to whether all rollouts were notified. Offers stop without a workflow, but a waiting
+ * rollout resumes only when notified.
+ */
 export const createRefresh =
   (client: Client, log: Pick<Logger, "warn">) =>
   async (rollouts: readonly RolloutName[], cause: string): Promise<boolean> => {

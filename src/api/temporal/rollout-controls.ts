@@ -40,7 +40,9 @@ export type ControlInput = {
   isWhole?: boolean;
   reapply?: boolean | undefined;
 };
-/** 202 with `pending`: the hold is committed and stops every offer, the workflow follows when it can. */
+/**
+ * 202 with `pending` means that the stop is committed and blocks new offers, but the workflow has not confirmed it yet.
+ */
 export type ControlResult = { status: 200 | 202; answer: ControlAnswer & { pending?: true } };
 export type RolloutControls = {
   /**
@@ -139,7 +141,10 @@ const answerOf = (applied: Extract<Applied, { outcome: "applied" }>): ControlAns
   message: applied.message,
 });
 
-/** Answers once every host is decided, so that the counts are complete also when no worker runs. */
+/**
+ * Responds only after the rollback has been planned for every host, so that the counts are complete even without a
+ * worker.
+ */
 async function rollBack(deps: ControlDeps, call: ControlCall): Promise<ControlResult> {
   const result = await holdFirst(deps, call);
   await completeRollback(deps.pool, call, deps.now);
@@ -209,8 +214,8 @@ const ask = (deps: ControlDeps, call: ControlCall): Promise<ControlAnswer> =>
   sendUpdate(deps, call, (workflow, options) => workflow.executeUpdate(controlUpdates[call.control], options));
 
 /**
- * For a pause, which is in effect already. Temporal keeps a signal for a busy worker, so the answer need not wait for one.
- * Without a known worker, it waits until the workflow has accepted an update.
+ * Notifies the workflow of a pause that is already in effect. If a worker is alive, a signal is enough, because
+ * Temporal queues it. Otherwise this sends an update, and waits until the workflow accepts it.
  */
 async function tell(deps: ControlDeps, call: ControlCall): Promise<unknown> {
   const { pool, client, deadlineMs = DEADLINE_MS } = deps;
@@ -252,7 +257,7 @@ async function sendUpdate<T>(
         send(client.workflow.getHandle(workflowId), { args: [request], updateId }),
       );
     } catch (error) {
-      // The planner may be about to start the workflow, of a new rollout or on a new Temporal. Pause and abort already apply.
+      // Retry if the workflow is missing: the planner may be about to start it. Pause and abort are already in effect.
       const isEarly = control !== "pause" && control !== "abort" && error instanceof WorkflowNotFoundError;
       if (!isEarly || Date.now() + START_AGAIN_MS >= untilMs) throw unanswered(call, error);
       await new Promise((resolve) => setTimeout(resolve, START_AGAIN_MS));
@@ -278,7 +283,10 @@ function unanswered(call: ControlCall, error: unknown): unknown {
   return isAway ? failure("control_unanswered", { control }, error) : error;
 }
 
-/** A finished rollout runs again: the next run of the same workflow id, from the database. */
+/**
+ * Reopens a finished rollout, and starts a new run under the same workflow ID. The run loads its state from the
+ * database.
+ */
 async function startAgain(deps: ControlDeps, call: ControlCall): Promise<ControlResult> {
   const { fleet, n, control } = call;
   const applied = await applyControl(deps.pool, call, deps.now());
@@ -299,7 +307,7 @@ async function startAgain(deps: ControlDeps, call: ControlCall): Promise<Control
       );
       return { status: 200, answer: answerOf(applied) };
     } catch (error) {
-      // The run before is still closing, or it is this one, from a repeated request.
+      // Either the previous run is still closing, or an earlier try of this request already started the new run.
       if (!(error instanceof WorkflowExecutionAlreadyStartedError)) throw unanswered(call, error);
       if (await isRunOf(deps.client, fleet, n, row?.run ?? 1)) return { status: 200, answer: answerOf(applied) };
       if (Date.now() >= untilMs) throw failure("control_unanswered", { control }, error);
@@ -308,7 +316,7 @@ async function startAgain(deps: ControlDeps, call: ControlCall): Promise<Control
   }
 }
 
-/** Is the workflow that runs now the one of this run of the rollout? False if Temporal does not answer. */
+/** Whether the running workflow is executing this `run` of the rollout. False if Temporal is unreachable. */
 async function isRunOf(client: Client, fleet: string, n: number, run: number): Promise<boolean> {
   const handle = client.workflow.getHandle(WORKFLOW_IDS.rollout(fleet, n));
   const found = await client.withDeadline(Date.now() + QUERY_MS, () => handle.describe()).catch(() => null);

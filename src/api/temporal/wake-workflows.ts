@@ -10,9 +10,12 @@ const createWaker =
   (cause: string): Promise<void> =>
     client.withDeadline(Date.now() + WITHIN_MS, () => client.workflow.getHandle(workflowId).signal(poke, { cause }));
 
-/** Rejects when Temporal does not answer within two seconds or the sync is not running. The delivery stays stored. */
+/**
+ * Wakes the Git sync. Rejects if Temporal does not respond in two seconds or the sync is not running; the webhook
+ * delivery stays stored.
+ */
 export const createGitSyncWaker = createWaker(WORKFLOW_IDS.gitSync);
-/** Rejects likewise; the planner looks at its rows at least once a minute. */
+/** Wakes the planner. If this rejects, the planner still checks for changes at least once a minute. */
 export const createPlannerWaker = createWaker(WORKFLOW_IDS.reconcile);
-/** Rejects likewise; the watchdog of replication starts an execution some minutes later. */
+/** Wakes replication. If this rejects, the workflow's watchdog starts replication some minutes later. */
 export const createReplicationWaker = createWaker(WORKFLOW_IDS.artifactReplication);

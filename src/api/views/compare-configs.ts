@@ -1,6 +1,6 @@
 /**
  * Compares the configurations of a rollout in steps. Each request works for a bounded time and continues where the last
- * one stopped. Results are keyed by content hash, so they never become wrong.
+ * one stopped. Results are keyed by content hash, so they never go stale.
  */
 import { hash } from "node:crypto";
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";

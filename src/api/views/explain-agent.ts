@@ -32,7 +32,7 @@ export const stateOf = (agent: AgentView, now: Date): ConfigState =>
     now.getTime(),
   );
 
-/** Its health as the rollout engine evaluates it. */
+/** The agent's health, evaluated as the rollout engine does. */
 export function healthOf(agent: AgentView): HealthVerdict {
   if (agent.kind === "watched" && !agent.reportsHealth) return { ok: true };
   const verdict = evaluateHealth({
@@ -46,7 +46,7 @@ export function healthOf(agent: AgentView): HealthVerdict {
   return { ok: false, because: `${verdict.because}: ${agent.lastError}` };
 }
 
-/** A collector reports healthy while its exports fail, and a watched one sends no counters. */
+/** A watched collector's delivery is unknown: it sends no counters, and reports healthy even while its exports fail. */
 export const deliveryUnknown = ({ reportsHealth }: AgentView): string =>
   `delivery unknown: the collector reports ${reportsHealth ? "no fault, but that does not cover its exports" : "no health"}`;
 
@@ -62,7 +62,7 @@ function restartsText(agent: AgentView, now: Date): string | undefined {
   return `the collector restarted unexpectedly ${count === 1 ? "once" : `${count} times`} in the last hour`;
 }
 
-/** Pure: everything it says comes from the row. */
+/** Lists the facts about an agent with their reasons, using only its row. */
 export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
   const lines: Because[] = [{ what: `Kind: ${agent.kind}`, why: agent.kindReason }];
   if (agent.kind !== "collector") {

@@ -1,4 +1,4 @@
-/** Reads what the explanation of one agent is made from. All sentences come from the domain. */
+/** Reads the facts for the explanation of one agent. The domain layer writes the sentences. */
 import type { z } from "zod";
 import { carrierOf } from "../../domain/executor/executors.ts";
 import { explainFirstInstall } from "../../domain/first-install/explain.ts";
@@ -148,7 +148,10 @@ async function readOwed(
   };
 }
 
-/** Asks the rollout that keeps the host back: that of its last attempt, the catch-up, or the one that blocks its fleet. */
+/**
+ * Whether `retry` is allowed on the rollout that keeps this host from updating: that of its last attempt, the catch-up,
+ * or the one that blocks its fleet.
+ */
 async function acceptsRetry(
   pool: Pool,
   { name, held }: FleetRow,
@@ -181,7 +184,7 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
   const [row] = await withAdmissions(pool, rollout, await listTargets(pool, at.fleet, at.n, { host }), now);
   if (row === undefined) return null;
   const { phase, direction, code } = currentOf(row);
-  // An undone rollout takes no control, so its advice would be refused.
+  // Ignore an undone rollout: it accepts no controls, so any advice to use one would fail.
   if (rollout.control.undoneBy != null && isFinalPhase(phase)) return null;
   const isBack = direction === "back";
   return {

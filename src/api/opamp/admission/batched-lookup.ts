@@ -5,7 +5,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 export type BatchedLookup<V> = {
-  /** The answer for this key, undefined when there is none. Rejects when the database does not answer. */
+  /** Returns the value for this key, or undefined if there is none. Rejects if the query fails. */
   ask(key: string): Promise<V | undefined>;
   /** Clears the cache. */
   forget(): void;

@@ -17,11 +17,11 @@ const MAX_SUBJECT_CHARS = 200;
 export function shownCertificate(socket: Socket, nowMs: number): ShownCertificate {
   if (!(socket instanceof TLSSocket)) return { shown: "none" };
   const certificate = socket.getPeerCertificate();
-  // An empty object when there is none, whatever the declared type says.
+  // Without a certificate, Node returns an empty object, despite the declared type.
   if (Object.keys(certificate ?? {}).length === 0) return { shown: "none" };
   if (!socket.authorized) return { shown: "refused", because: String(socket.authorizationError) };
   const validToMs = Date.parse(certificate.valid_to);
-  // A resumed TLS session does not look at the dates again.
+  // Check the dates here, because a resumed TLS session skips that check.
   if (!(nowMs < validToMs) || nowMs < Date.parse(certificate.valid_from))
     return { shown: "refused", because: "the certificate has expired or is not yet valid" };
   const subject = subjectOf(certificate);
@@ -30,7 +30,7 @@ export function shownCertificate(socket: Socket, nowMs: number): ShownCertificat
   return { shown: "valid", subject, validToMs };
 }
 
-/** The common name; without one, the first DNS name, URI or address of the alternative names. */
+/** The common name; without one, the first alternative name, if it is a DNS name, URI or email address. */
 function subjectOf({ subject, subjectaltname }: PeerCertificate): string | undefined {
   const names: unknown = subject?.CN;
   const common: unknown = Array.isArray(names) ? names[0] : names;

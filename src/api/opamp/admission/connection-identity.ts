@@ -20,7 +20,7 @@ import type { Credentials } from "./credentials.ts";
 
 /** `asked`: the agent requested the new UID, so this is not a refusal. */
 export type Renamed = { uid: string; newUid: string; credential: string; because: string; asked: boolean };
-/** An agent came with the successor of its credential. */
+/** An agent connected with the successor of its stored credential. */
 export type Moved = { uid: string; from: string; to: string };
 /** `attached`: this is the agent's first message on this connection. */
 export type Admitted = { agent: Agent; attached: boolean };
@@ -32,7 +32,7 @@ export type ConnectionIdentity = {
   admit(connection: Connection, message: AgentToServer, speak: (admitted: Admitted) => void): Promise<void>;
   /** Detaches the agent, unless a newer connection has replaced this one. */
   detach(connection: Connection, agent: Agent, detail: string): void;
-  /** Another process, `replica`, has this agent's connection now. */
+  /** Closes the agent's connection here, because it has connected to `replica`. */
   letGo(uid: string, replica: string): void;
   /** The agent was deleted: its connection is closed, and it registers as new if it returns. */
   forget(uid: string): void;
@@ -82,7 +82,7 @@ export function createConnectionIdentity(deps: Deps): ConnectionIdentity {
         return rename(connection, message, "the agent requested a new instance UID", state);
       }
       if (known?.uid === uid && known.connection === connection) return speak({ agent: known, attached: false });
-      // Before the check for a closed token, because a restarted host is not a new one.
+      // Look for an earlier UID before rejecting a closed token, because a restarted host is not a new host.
       const earlier = connection.assignedUid === undefined ? await deps.findEarlierUid(connection, message) : undefined;
       if (earlier !== undefined) return assignUid(connection, uid, earlier, SERVER_FLAG.reportFullState, state);
       if (connection.credential.isClosed === true && !(await deps.credentials.isMember(connection.credential, uid)))
@@ -188,7 +188,7 @@ function follow(
       break;
     case "take":
       remember(agent.uid, verdict.previous, deps);
-      // The collector's start time cannot identify the new agent until it reports its own. Otherwise a displaced agent
+      // Clear the stored start time until the new agent reports its own. Otherwise a displaced agent
       // that reconnects early would look like a duplicate connection, and be ignored for a minute.
       if (verdict.anew === true && agent.record !== undefined) agent.record.startTimeNanos = 0n;
   }
@@ -227,7 +227,7 @@ function assignUid(connection: Connection, instanceUid: string, newUid: string, 
   connection.send({ instanceUid, flags, capabilities, agentIdentification: { newInstanceUid: newUid } });
 }
 
-/** The later connection stays open and continues under a new UID. */
+/** Gives a new UID to the connection that currently has the agent. That connection stays open. */
 function renameHolder(holder: Connection, agent: Agent, because: string, deps: State): void {
   holder.agent = undefined;
   agent.connection = undefined;

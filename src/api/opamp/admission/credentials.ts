@@ -34,14 +34,14 @@ export type Credential = {
   own?: OwnCredential;
   /** A shared token that accepts no new hosts. */
   isClosed?: boolean;
-  /** Its agents are only listed. None of them becomes a managed collector or an updater. */
+  /** Agents with this credential are only watched. None of them becomes a managed collector or an updater. */
   watchOnly?: boolean;
 };
 export type Shown = { authorization: string | undefined; certificate: ShownCertificate };
 export type Credentials = {
   /** Undefined for an invalid credential (401). Rejects if the database is unavailable. */
   check(shown: Shown): Promise<Credential | undefined>;
-  /** Returns a test for whether one of these was revoked or denied, or has expired. */
+  /** Looks up these credentials, and returns a predicate for whether one is revoked, denied or expired. */
   ended(credentials: Iterable<Credential>): Promise<(credential: Credential) => boolean>;
   /** Whether a token that was closed at the handshake accepts this instance UID now. */
   isMember(credential: Credential, uid: string): Promise<boolean>;

@@ -7,7 +7,7 @@ import { createSumBuffer } from "./sum-buffer.ts";
 export type FlowBuffer = {
   /** `read` runs with the batch, because decoding many reports together takes less CPU than one at a time. */
   add(updater: string, read: Read): void;
-  /** Writes what is left. */
+  /** Flushes the buffered reports. */
   stop(): Promise<void>;
 };
 type Read = () => FlowReport | undefined;

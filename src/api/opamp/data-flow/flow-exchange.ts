@@ -19,7 +19,7 @@ export type FlowExchange = {
   reported: (agent: Agent, message: AgentToServer) => void;
   /** Like `reported`, for an updater's frame that was not decoded. */
   receivedFrame: (agent: Agent, frame: Buffer) => void;
-  /** The agents' rows were written, which happens at least once for each new connection. */
+  /** Called after the agents' rows were written, which happens at least once for each new connection. */
   written: (agents: readonly Agent[]) => void;
   /** Repeats a delivery of watches that failed. */
   sweep: () => void;
@@ -32,7 +32,7 @@ const DELIVERY_GAP_MS = 500;
 
 export function createFlowExchange(deps: Deps): FlowExchange {
   const buffer = createFlowBuffer(deps);
-  /** Connections that were told of the capability, with the watch that each was sent last. */
+  /** The connections to which the capability was announced, with the ID of the last watch sent on each. */
   const announced = new WeakMap<Connection, string>();
   const watches = createWatchDelivery(deps, announced);
   const off = deps.listener.on(CHANNELS.flowWatches, watches.wake);

@@ -5,7 +5,7 @@ import { settleMinutes, storeSums, SUMS_FLUSH_MS } from "../../../store/delivery
 
 export type SumBuffer = {
   add(samples: readonly FleetSample[]): void;
-  /** Writes what is left. */
+  /** Flushes the buffered sums. */
   stop(): Promise<void>;
 };
 type Deps = { pool: Pool; now: () => Date; onError: (error: unknown) => void };

@@ -21,7 +21,10 @@ import type { Connection, Agent } from "../transport/connection.ts";
 
 type Deps = { pool: Pool; listener: Listener; registry: Registry; onError: (error: unknown) => void };
 
-/** An offer or an operator waits for requests and responses. Nothing waits for the reports of connecting updaters. */
+/**
+ * Batching delays. Requests and responses are urgent, because an offer or an operator waits for them. The reports of
+ * connecting updaters are not.
+ */
 const URGENT_MS = 10;
 const LAZY_MS = 500;
 const PRUNE_EVERY_SWEEPS = 30;
@@ -48,7 +51,7 @@ export class DiagnosticsExchange {
     });
   }
 
-  /** The agents' rows were written, which happens at least once for each new connection. */
+  /** Called after the agents' rows were written, which happens at least once for each new connection. */
   written(agents: readonly Agent[]): void {
     for (const agent of agents)
       if (agent.connection !== undefined && !this.awaited.has(agent.connection)) this.wake(agent, LAZY_MS);

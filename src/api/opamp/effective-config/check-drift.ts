@@ -22,7 +22,7 @@ import { createSectionReader } from "./section-reader.ts";
 export type DriftChecker = { stop: () => Promise<void> };
 type Deps = { pool: Pool; seal: ConfigCipher; onError: (error: unknown) => void };
 
-/** A batch has twice as many agents as the last one checked, within these bounds. */
+/** Bounds of the batch size, which is twice the number of agents that the previous batch checked. */
 const BATCH = { least: 10, most: 50 };
 /** A batch ends early after this time, because it blocks the event loop and the writes of its agents. */
 const BATCH_MS = 20;
@@ -93,7 +93,10 @@ async function checkSome(
 
 type Evaluate = (one: DriftCase) => DriftVerdict;
 
-/** Parses what agents have in common once. If there is nothing to compare, or it cannot be read, there is no verdict. */
+/**
+ * Creates a drift evaluator that parses shared sections only once. Its verdict is empty if either configuration is
+ * missing or unreadable.
+ */
 function createEvaluator(seal: ConfigCipher, onError: Deps["onError"]): Evaluate {
   const [readRunning, readSent] = [createSectionReader(readMap), createSectionReader(parseSent)];
   const compare: Evaluate = ({ uid, effective, of, body, isAcknowledged }) => {
@@ -116,7 +119,7 @@ function createEvaluator(seal: ConfigCipher, onError: Deps["onError"]): Evaluate
   };
 }
 
-/** A rendered configuration is ours, so it needs none of the limits of `readMap`. */
+/** The server rendered this configuration itself, so it needs none of the limits of `readMap`. */
 function parseSent(text: string): Record<string, unknown> | undefined {
   const document = parseDocument(text, { uniqueKeys: false });
   const data: unknown = document.errors.length === 0 ? document.toJS() : undefined;

@@ -15,7 +15,7 @@ describe("an effective configuration", () => {
     expect(read?.files.map(({ name }) => name)).toEqual(["b.yaml", ""]);
   });
   it.each([
-    ["no map", "[1, 2]"],
+    ["not a map", "[1, 2]"],
     ["broken", "a: [1"],
     ["nested without end", `a: ${"[".repeat(50_000)}`],
     ["nested deeply", `a: ${"[".repeat(300)}${"]".repeat(300)}`],
@@ -42,7 +42,7 @@ describe("an effective configuration", () => {
     "a: 1\nb:c\n",
     "a:\n- 1\nb: 2\n",
     "",
-  ])("%j reads the same by sections", (body) => {
+  ])("%j is parsed the same by sections as in one piece", (body) => {
     const it = sealed(["", body]);
     expect(readEffective(seal, it, createSectionReader(readMap))).toEqual(readEffective(seal, it));
   });
@@ -56,7 +56,7 @@ describe("an effective configuration", () => {
     expect(readEffective(createConfigCipher([Buffer.alloc(32, 2)]), sealed(["", "a: 1"]))).toBeUndefined();
   });
 
-  it("keeps every digit of a large integer, which is no drift", () => {
+  it("keeps every digit of a large integer, and does not report it as drift", () => {
     const { merged } = readEffective(seal, sealed(["", "a: [1, 9223372036854775807]"])) ?? {};
     expect(merged).toEqual({ a: [1, 9223372036854775807n] });
     expect(compareConfig({ a: [1, 2 ** 63] }, merged).differences).toEqual([]);

@@ -11,9 +11,9 @@ import type { ReadMap } from "./section-reader.ts";
 const files = z.array(z.object({ name: z.string(), body: z.string() }));
 
 export type Effective = {
-  /** Every file by its name; undefined: no YAML map. */
+  /** The files in merge order. `data` is undefined if a file is not a readable YAML map. */
   files: { name: string; data: Record<string, unknown> | undefined }[];
-  /** All of them as one configuration; undefined when one cannot be read. */
+  /** All files merged into one configuration. Undefined if any file is unreadable. */
   merged: Record<string, unknown> | undefined;
 };
 
@@ -33,7 +33,7 @@ export function readEffective(seal: ConfigCipher, sealed: Buffer, read: ReadMap 
   return { files: sorted, merged };
 }
 
-/** A report of a small pipeline has 4 KiB. Reading YAML keeps the thread busy: much larger ones are not read. */
+/** Larger files are not parsed, because parsing YAML blocks the event loop. A small pipeline takes about 4 KiB. */
 const MAX_READ_CHARS = 256 * 1024;
 const MAX_DEPTH = 200;
 /** Limits a line's leading spaces, dashes and question marks, and with them the nesting depth. */
@@ -48,7 +48,7 @@ export function readMap(text: string): Record<string, unknown> | undefined {
     const data: unknown = document.toJS({ ...EXACT_INTEGERS, maxAliasCount: 100 });
     return isMap(data) && !isTooDeep(data) ? data : undefined;
   } catch {
-    // Too many aliases, or nested beyond what the reader can follow: a hostile report is not readable.
+    // The parser throws on too many aliases or too deep nesting. Treat such a report as unreadable.
     return undefined;
   }
 }

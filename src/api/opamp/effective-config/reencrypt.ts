@@ -7,7 +7,10 @@ import { createConfigCipher } from "./encryption.ts";
 
 const BATCH = 100;
 
-/** Makes one pass for each set of several keys; a pass that fails is repeated. Returns the function that stops it. */
+/**
+ * Runs one pass whenever the key set changes and has more than one key. A failed pass is retried. Returns a function
+ * that stops the job.
+ */
 export function keepReencrypting(pool: Pool, keys: Keys, log: Pick<Logger, "info" | "warn">): () => Promise<void> {
   let done: readonly Uint8Array[] | undefined;
   let running: Promise<void> | undefined;

@@ -1,6 +1,6 @@
 /** Parses the top-level sections that many collector configurations share only once. */
 
-/** Undefined: the text is not a readable YAML map. */
+/** Returns undefined if the text is not a readable YAML map. */
 export type ReadMap = (text: string) => Record<string, unknown> | undefined;
 
 const SECTION_START = /^(?=[a-z]+:)/m;
@@ -12,8 +12,8 @@ const MAX_SPLIT_CHARS = 256 * 1024;
 const MAX_KEPT_CHARS = 4 * MAX_SPLIT_CHARS;
 
 /**
- * Gives the same results as `read`, but they share objects and must not be changed. The configurations of a fleet mostly
- * differ, because they name the host, but only in one or two sections. It keeps secrets in memory, so drop it after use.
+ * Like `read`, but caches each top-level section, because a fleet's configurations usually differ in only one or two.
+ * Results share objects and must not be modified. The cache contains secrets, so drop the reader after use.
  */
 export function createSectionReader(read: ReadMap): ReadMap {
   const known = new Map<string, ReturnType<ReadMap>>();

@@ -89,7 +89,10 @@ export type Changes = {
 };
 export type StatusScope = Exclude<AgentScope, "identity">;
 
-/** `rawHealth`: the bytes that the message's health was decoded from. `watchOnly`: a limit of its credential. */
+/**
+ * `rawHealth`: the bytes that the message's health was decoded from. `watchOnly`: the agent's credential admits only
+ * watched hosts.
+ */
 type Source = { rawHealth?: Buffer | undefined; watchOnly?: boolean | undefined };
 
 /** Writes what the message reports into `record`. */
@@ -106,7 +109,7 @@ export function applyReport(record: AgentRecord, message: AgentToServer, now: Da
   record.capabilities = message.capabilities;
   // An earlier release may have stored another kind, and an agent that reconnects does not describe itself again.
   applyDescription(record, agentDescription, watchOnly);
-  // A full state that follows at once may have the initial health, but already the configured identity.
+  // Keep the first value: a later full report may still look like a startup report, but carry the configured identity.
   if (isStartupReport(message)) record.startupIdentity ??= identityOf(record.serviceName, record.version);
   const identity = agentDescription !== undefined || otherCapabilities || record.kind !== before.kind;
   const earlier = { hash: record.remoteConfigHash, ...configHealthOf(record) };
@@ -149,7 +152,7 @@ const isStartupReport = ({ sequenceNum, agentDescription, health }: AgentToServe
   health.lastError === "" &&
   health.componentHealthMap.size === 0;
 
-/** Also classifies the agent, by the capabilities that `record` has. */
+/** Applies the description, if any, and classifies the agent. Update `record.capabilities` first. */
 export function applyDescription(
   record: AgentRecord,
   description: AgentDescription | undefined,
@@ -183,7 +186,10 @@ function boundedAttributes(all: Map<string, AnyValue>): Record<string, unknown> 
   return plainAttributes(new Map(short.slice(0, MAX_ATTRIBUTE_BYTES / (8 * MAX_NAME_CHARS))));
 }
 
-/** Attributes as JSON: bounded in number and length, every key an own one. */
+/**
+ * Converts attributes to JSON, limited in number and length. The object has no prototype, so `__proto__` is an ordinary
+ * key.
+ */
 function plainAttributes(all: Map<string, AnyValue>): Record<string, unknown> {
   const plain = Object.create(null) as Record<string, unknown>;
   for (const [key, value] of Array.from(all).slice(0, MAX_ATTRIBUTES))
@@ -229,7 +235,10 @@ const configHealthOf = ({ remoteConfigStatus, remoteConfigError, healthy, lastEr
   lastError,
 });
 
-/** Until it is decided, the failure stays on record: it counts if the supervisor returns to another configuration. */
+/**
+ * Corrects the configuration status with the verdict of `reviewCleanExit`. While that is undecided, the failure stays
+ * recorded, so that it counts if the supervisor reverts to another configuration.
+ */
 function applyCleanExit(
   record: AgentRecord,
   earlier: ConfigHealth & { hash: Buffer | null },
@@ -272,7 +281,7 @@ function applyHealth(record: AgentRecord, health: ComponentHealth, rawHealth: Bu
       : null;
   record.healthStatus = health.status.slice(0, MAX_NAME_CHARS);
   record.lastError = agentErrorText(health.lastError);
-  // The bytes as they came let the fast path recognize the next equal report. A redacted error needs new ones.
+  // Keep the raw bytes, so that the fast path can recognize an identical report. Re-encode if the error was redacted.
   const isRedacted = record.lastError !== health.lastError;
   const raw =
     rawHealth === undefined || isRedacted ? encodeHealth({ ...health, lastError: record.lastError }) : rawHealth;
@@ -297,7 +306,7 @@ export type PackageStatusView = {
   status: string;
   version: string;
   offeredVersion: string;
-  /** Only with `install_failed`: an older error sticks to later statuses of some clients. */
+  /** Empty unless the status is `install_failed`, because some clients repeat an old error in later statuses. */
   error: string;
   percent: number | null;
 };
@@ -317,6 +326,9 @@ function packageStatusOf(statuses: PackageStatuses): PackageStatusView | null {
   };
 }
 
-/** Attempts store it as a `real`, which refuses huge and tiny doubles, and keeps six digits. */
+/**
+ * Clamps and rounds the percentage. Attempts store it as a PostgreSQL `real`, which rejects extreme values and keeps
+ * six digits.
+ */
 const percentOf = (reported = Number.NaN): number | null =>
   Number.isNaN(reported) ? null : Math.round(Math.min(100, Math.max(0, reported)) * 1_000) / 1_000;

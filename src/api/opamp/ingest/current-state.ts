@@ -7,10 +7,13 @@ import type { Returned } from "../../../store/restore-check/compare-agents.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Registry } from "./registry.ts";
 
-/** Returns those of these agents whose whole state is known since `since`, and asks the others for it. */
+/**
+ * Returns the state of the connected agents that have reported since `since`, and requests a full report from the
+ * others.
+ */
 export type CurrentStates = (uids: readonly string[], since: Date) => Returned[];
 
-/** For each call, so that a large fleet does not send its full state at once. */
+/** The limit of full-state requests per call, so that a large fleet does not respond all at once. */
 const MAX_REQUESTS = 500;
 
 export function createCurrentStates(registry: Registry): CurrentStates {
@@ -21,7 +24,7 @@ export function createCurrentStates(registry: Registry): CurrentStates {
       const { record, connection, askedFull, firstSequence = 0n } = registry.get(uid) ?? {};
       if (record === undefined || connection === undefined || askedFull === true) return [];
       if (record.lastSeenAt < since) {
-        // A snapshot with memory brings back connections that the agents closed long ago.
+        // The connection may be dead: restoring a VM snapshot with its memory revives connections closed long ago.
         const ask = { instanceUid: uid, flags: SERVER_FLAG.reportFullState, capabilities: 0n };
         if (asked.get(connection) !== since && requests++ < MAX_REQUESTS && connection.send(ask))
           asked.set(connection, since);

@@ -10,7 +10,7 @@ import type { AgentRecord } from "../../../store/agent/agents.ts";
 import type { Connection, Agent } from "../transport/connection.ts";
 import type { WriteBuffer } from "./write-buffer.ts";
 
-/** The answer that only echoes the UID. */
+/** The smallest response, which contains only the agent's UID. */
 export const fastPathReply = (uid: string): Buffer => Buffer.concat([Buffer.of(0, 0x0a, 16), uidToBytes(uid)]);
 
 /** True when the message was handled and answered here. */

@@ -20,7 +20,7 @@ import type { ConnectionIdentity } from "../admission/connection-identity.ts";
 export type Receive = {
   /** Takes one frame of a connection. Frames of one connection are handled in their order. */
   frame: (connection: Connection, data: Buffer, isBinary: boolean) => void;
-  /** Takes one message that is decoded already; `data` are its bytes. Resolves when it was handled and answered. */
+  /** Takes one decoded message, with its raw bytes in `data`. Resolves when it was handled and answered. */
   message: (connection: Connection, message: AgentToServer, data: Buffer) => Promise<void>;
   closed: (connection: Connection, detail: string) => void;
 };
@@ -36,9 +36,9 @@ type Deps = {
   onAttached: (agent: Agent) => void;
   /** Called after the message was applied to the agent's record. */
   onReport: (agent: Agent, message: AgentToServer) => void;
-  /** A frame that took the fast path has a custom message. */
+  /** Called for a fast-path frame that has a custom message. */
   onFlowFrame: (agent: Agent, frame: Buffer) => void;
-  /** A message was refused, and with it the connection. */
+  /** Called when a message is rejected. The connection is then closed. */
   onRefused: (connection: Connection, code: "malformed_message" | "too_many_messages", because: string) => void;
   onError: (error: unknown) => void;
   /** Counts messages: those that took the fast path, and all others. */
@@ -72,7 +72,7 @@ export function createReceive(deps: Deps): Receive {
   };
 }
 
-/** A bug closes only the connection that triggered it, never the process. */
+/** Tries the fast path. An exception closes only this connection, and never crashes the process. */
 function isDonePlainly(connection: Connection, data: Buffer, deps: Deps): boolean {
   try {
     const isDone = tryFastPath(connection, data, deps);
@@ -153,10 +153,10 @@ function fold(
     const wasWatched = record.kind === "watched";
     const source = { rawHealth: rawHealth(message, data), watchOnly: connection.credential.watchOnly };
     const changes = applyReport(record, message, deps.now(), source);
-    // The configuration that is stored for it is not masked yet.
+    // An agent that just became watched must resend its configuration, because the stored one is not masked.
     missing ||= !wasWatched && record.kind === "watched" && agent.hasRow && message.effectiveConfig === undefined;
     deps.onReport(agent, message);
-    // The row says which process holds the connection: a mere reconnect is a change.
+    // A reconnect alone counts as a change, because the row records which replica has the connection.
     if (!attached && changes.statusOnly !== undefined) deps.fold.changedStatus(agent, changes.statusOnly);
     else if (changes.any || attached)
       deps.fold.changed(agent, { identity: changes.identity, ...sealed(message, record, deps) });

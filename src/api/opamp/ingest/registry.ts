@@ -19,7 +19,7 @@ export type Registry = {
 
 const GATHER_MS = 40;
 
-/** `replica` names this process in rows. */
+/** `replica` is this process's ID in the agents' rows. */
 export function createRegistry(pool: Pool, replica: string): Registry {
   const agents = new Map<string, Agent>();
   const asked = new Map<string, Promise<Agent>>();

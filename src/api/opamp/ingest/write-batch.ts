@@ -24,8 +24,9 @@ type Entry = [Agent, Pending];
 export const MAX_ROWS = 1_000;
 
 /**
- * Writes health and package status. Returns the agents that need a whole row instead: theirs is gone or belongs to another
- * replica. An agent that `hasMore` changes by now waits for the next batch, because its sequence number covers those too.
+ * Writes only health and package status. Returns the agents that need a full write, because their row is gone or
+ * belongs to another replica. Skips agents with newer changes (`hasMore`), because their sequence number must not be
+ * written before those changes.
  */
 export async function writeStatusBatch(
   tx: Db,
@@ -84,7 +85,7 @@ async function withoutDeleted(tx: Db, batch: Batch): Promise<Entry[]> {
   return Array.from(batch).filter(([{ uid, record }]) => record !== undefined && !deleted.has(uid));
 }
 
-/** In the order in which every transaction locks agents. */
+/** Splits entries into chunks in UID order. Every transaction locks agents in that order, to avoid deadlocks. */
 function partsOf(entries: readonly Entry[]): Entry[][] {
   const ordered = entries.toSorted(([a], [b]) => (a.uid < b.uid ? -1 : 1));
   return Array.from({ length: Math.ceil(ordered.length / MAX_ROWS) }, (_, i) =>

@@ -17,9 +17,12 @@ import { MAX_ROWS, writeStatusBatch, writeWholeBatch, type Batch, type Pending }
 export type WriteBuffer = {
   /** `identity`: kind, host or attributes changed, so links are reevaluated. `effectiveConfig`: encrypted bytes. */
   changed(agent: Agent, more?: { identity?: boolean; effectiveConfig?: Buffer }): void;
-  /** Only its health and package status changed. */
+  /** Buffers a change of only the agent's health and package status. */
   changedStatus(agent: Agent, scope: StatusScope): void;
-  /** Only its time and sequence number changed; `health`: and times within its health report. */
+  /**
+   * Buffers a heartbeat: the last-seen time and sequence number. With `health`, also the timestamps in the health
+   * report.
+   */
   heard(agent: Agent, more?: { health: boolean }): void;
   /** Drops the agent's buffered state, because a newer one exists elsewhere. */
   drop(agent: Agent): void;
@@ -42,10 +45,10 @@ type Deps = {
 };
 
 const CHANGES_MS = 250;
-/** Each report repeats the earlier steps, so only the newest one needs a write. */
+/** Update steps are written only every this many batches. Each report repeats the earlier steps, so none is lost. */
 const STEPS_EVERY = 4;
 const BEATS_MS = 2_000;
-/** Health timestamps change with every report, and slightly stale ones are harmless. */
+/** Health timestamps are written only every this many heartbeat writes. Slightly stale ones are harmless. */
 const HEALTH_EVERY = 8;
 
 export const createWriteBuffer = (deps: Deps): WriteBuffer => new Batches(deps);

@@ -66,9 +66,9 @@ type Deps = {
   onError: (error: unknown) => void;
 };
 
-/** Recipients of one transaction. While it runs the next ones gather. */
+/** The maximum number of recipients per transaction. */
 const BATCH = 200;
-/** After a small batch without offers. Otherwise agents that connect one by one would cost a query each. */
+/** The pause after a small batch without offers. Without it, agents that connect one by one would cost a query each. */
 const GATHER_MS = 50;
 const SWEEP_ROWS = 5_000;
 
@@ -82,7 +82,7 @@ export function createDelivery(deps: Deps): Delivery {
     while (waiting.size > 0 && !ending.signal.aborted) {
       const batch = new Map(Array.from(waiting).slice(0, BATCH));
       for (const uid of batch.keys()) waiting.delete(uid);
-      // After an error the rows still say what is open, and the sweep comes back to them.
+      // An error loses nothing: the offers stay open in the database, and the sweep retries them.
       const hadOffers = await deliverOpen([...batch.keys()], deps, wakeLater).catch(onError);
       for (const { resolve } of batch.values()) resolve();
       const isTrickling = batch.size + waiting.size > 1 && waiting.size < BATCH;
@@ -127,7 +127,10 @@ export function createDelivery(deps: Deps): Delivery {
 
 type Parcel = { uid: string; offer: OpenOffer; what: Sendable; record: AgentRecord; connection: Connection };
 
-/** Returns whether any of them has an open offer. Most agents that connect have none, and need no transaction. */
+/**
+ * Delivers the open offers of these agents, and returns whether there were any. Most agents that connect have none, and
+ * need no transaction.
+ */
 async function deliverOpen(woken: readonly string[], deps: Deps, wakeLater: WakeLater): Promise<boolean> {
   const open = await withOpenOffers(deps.pool, woken);
   if (open.length === 0) return false;
@@ -173,7 +176,7 @@ async function deliver(uids: readonly string[], deps: Deps, wakeLater: WakeLater
 async function noteHandovers(tx: Db, leaving: readonly Parcel[]): Promise<void> {
   const hosts = leaving.flatMap(({ offer, what }) => (what.kind === "package" && what.config ? [offer.host] : []));
   if (hosts.length === 0) return;
-  // Collectors and updaters at once: locked one kind after the other, they would deadlock with the writer of reports.
+  // Lock collectors and updaters together. Locking one kind after the other could deadlock with the write buffer.
   await lockAgents(tx, [...hosts, ...leaving.map(({ uid }) => uid)]);
   await forgetConfigsSent(tx, hosts);
 }
@@ -243,7 +246,7 @@ function knowsOf(record: AgentRecord, { kind, configHash, packagesHash, version,
   );
 }
 
-/** Undefined: nothing can be sent now. */
+/** Returns undefined if nothing can be sent to this agent now. */
 function whatToSend(offer: OpenOffer, connection: Connection, record: AgentRecord, deps: Deps): Sendable | undefined {
   if (!mayLeave(offerFactsOf(offer))) return undefined;
   const what = sendableOf(offer);
@@ -268,14 +271,14 @@ function isNews(offer: OpenOffer, what: Sendable, { sent }: Connection, record: 
       (!wasReceived(record, what.configHash) || isLeftApplying(record, offer.sentAt, deps.now()))
     );
   const tokenAtMs = sent?.offer === offer.id ? sent.tokenAtMs : (offer.tokenAt?.getTime() ?? 0);
-  // The host has it and failed: its backoff decides when it tries again, a reconnect is no reason to send it once more.
+  // Resend after a reconnect, unless the host already failed this offer: its own backoff then times the retry.
   if (sent?.offer !== offer.id && statusOf(record, what.packagesHash) !== "install_failed") return true;
   return tokenIsHalfSpent(tokenAtMs, deps.settings.downloadTokenTtlMs, deps.now().getTime());
 }
 
 /**
- * A supervisor that was killed while it applied a configuration runs it after its restart, and says APPLYING for ever. It
- * answers when it gets the same bytes again.
+ * A supervisor that is killed while applying a configuration runs it after the restart, but reports APPLYING forever.
+ * Resending the same configuration makes it report a result.
  */
 const isLeftApplying = ({ remoteConfigStatus }: AgentRecord, sentAt: Date, now: Date): boolean =>
   remoteConfigStatus === REMOTE_CONFIG_STATUS.applying && now.getTime() - sentAt.getTime() >= UNANSWERED_MS;

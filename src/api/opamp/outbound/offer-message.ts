@@ -10,7 +10,10 @@ import { downloadUrl } from "../../downloads/base-url.ts";
 type Config = { body: Buffer; configHash: Buffer };
 type Download = { base: string; token: string };
 
-/** The whole set of packages, which is one package. Hashes depend on neither token nor time. */
+/**
+ * Builds a package offer, whose set always has exactly one package. Its hashes depend on neither the token nor the
+ * time.
+ */
 export function packageMessage(
   uid: string,
   offer: { version: string; packagesHash: Uint8Array; artifact: OfferedArtifact; config?: Config },
@@ -33,7 +36,7 @@ export function packageMessage(
 export const configMessage = (uid: string, body: Uint8Array, configHash: Uint8Array): ServerToAgent =>
   message(uid, { remoteConfig: remoteConfig(body, configHash) });
 
-/** The one file of a configuration, under the empty name. */
+/** A configuration is sent as a single file with an empty name. */
 const remoteConfig = (body: Uint8Array, configHash: Uint8Array): AgentRemoteConfig => ({
   config: new Map([["", { body, contentType: "text/yaml" }]]),
   configHash,
@@ -61,7 +64,10 @@ export function sendableOf(offer: OpenOffer): Sendable | undefined {
   return { kind: "package", version, packagesHash, artifact, ...(config && { config }) };
 }
 
-/** An empty hash would never be reported back, an empty body stops a collector. */
+/**
+ * Undefined if the hash or the body is empty. An agent would never report an empty hash back, and an empty body stops a
+ * collector.
+ */
 const configOf = ({ configHash, body }: OpenOffer): Config | undefined =>
   configHash === null || configHash.length === 0 || body === null || body.length === 0
     ? undefined

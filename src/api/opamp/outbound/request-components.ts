@@ -33,7 +33,7 @@ const keyText = ({ credential, hash }: SetKey): string => `${hash.toString("hex"
 
 export function createComponentRequests(deps: Deps): ComponentRequests {
   const { pool, registry, now, onError } = deps;
-  /** Builds that are stored or have been requested. */
+  /** The builds whose components are known to be stored. */
   const known = new Set<string>();
   const asked = new Map<string, { key: SetKey; atMs: number }>();
   let running: Promise<unknown> = Promise.resolve();
@@ -109,7 +109,10 @@ function typesOf(components: ReadonlyMap<string, ComponentDetails>): Map<string,
   );
 }
 
-/** Two levels are all that a collector reports: sections and types, with their module and version. */
+/**
+ * Converts the component map to JSON. Collectors report only two levels: sections, and types with their module and
+ * version.
+ */
 function plainOf(components: ReadonlyMap<string, ComponentDetails>): Record<string, unknown> {
   const typed = ({ metadata }: ComponentDetails) =>
     Object.fromEntries(
@@ -125,5 +128,5 @@ function plainOf(components: ReadonlyMap<string, ComponentDetails>): Record<stri
   );
 }
 
-/** The database holds no NUL and no half of a surrogate pair. */
+/** PostgreSQL cannot store NUL or lone surrogates. */
 const storable = (text: string): string => text.slice(0, MAX_NAME_CHARS).replaceAll("\0", "\uFFFD").toWellFormed();

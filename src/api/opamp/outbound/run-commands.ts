@@ -36,7 +36,7 @@ type Deps = {
   onError: (error: unknown) => void;
 };
 
-/** The caller of an older command has already timed out. */
+/** How long a caller waits for a command. Older commands are not run, because their caller has timed out. */
 export const COMMAND_WAIT_MS = 5_000;
 
 export function createCommands(deps: Deps): Commands {

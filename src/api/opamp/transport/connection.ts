@@ -1,6 +1,6 @@
 /**
- * An agent's connection, independent of transport. Delivery, commands and liveness use only this port. Over WebSocket,
- * messages are sent immediately. Over HTTP they wait for the agent's next poll, so offers are reread then.
+ * An agent's connection, independent of transport. Delivery, commands and liveness use only this interface. Over
+ * WebSocket, messages are sent immediately. Over HTTP they wait for the agent's next poll, so offers are reread then.
  */
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
@@ -29,13 +29,13 @@ export abstract class Connection {
   agent: Agent | undefined;
   /** The UID that the server assigned in place of `refusedUid`. */
   assignedUid: string | undefined;
-  /** The UID that it may not use. */
+  /** The UID that this connection presented and may not use. */
   refusedUid: string | undefined;
   /** Messages are ignored until this time, in monotonic milliseconds. */
   parkedUntilMs = 0;
   /** The server's capabilities have been sent. */
   greeted = false;
-  /** Frames that wait for the agent's row to be read, and whether one is being worked on. */
+  /** Frames queued while an earlier one is handled. `working` is true during that time. */
   readonly waiting: Buffer[] = [];
   working = false;
   /** Monotonic milliseconds: last message, and last sign of life of any kind. */
@@ -55,7 +55,8 @@ export abstract class Connection {
 
   abstract get open(): boolean;
   /**
-   * Messages go out immediately. Offers are sent only in this state, because a queued offer would miss a later hold.
+   * True if messages go out immediately. Offers are sent only in this state, because a queued offer would miss a later
+   * hold.
    */
   abstract get ready(): boolean;
 
@@ -64,15 +65,15 @@ export abstract class Connection {
     return this.sendFrame(encodeServerToAgent(message));
   }
 
-  /** Answers that nothing is new. */
+  /** Responds to a message when the server has nothing to send. */
   abstract acknowledge(instanceUid: string): void;
   /** The same as `send` with an encoded message, header byte included. */
   abstract sendFrame(frame: Uint8Array): boolean;
-  /** Asks the other end for a sign of life, where the transport can. */
+  /** Pings the agent, if the transport supports it. */
   abstract ping(): void;
   /** Closes gracefully, with a close frame if the transport has one. */
   abstract close(code: number, reason: string): void;
-  /** Ends it at once. */
+  /** Terminates the connection immediately, without a close handshake. */
   abstract cut(): void;
 }
 
@@ -80,14 +81,14 @@ export type Agent = {
   uid: string;
   /** The UID in wire format. */
   uidBytes: Buffer;
-  /** Undefined until it has a row or has described itself. */
+  /** Undefined until the agent has a row or has sent its description. */
   record: AgentRecord | undefined;
-  /** A row of it was read or written. */
+  /** True once the agent's row has been read or written. */
   hasRow: boolean;
   connection: Connection | undefined;
-  /** Highest sequence number known; undefined: nothing is known of it. */
+  /** The agent's last known sequence number. Undefined for an unknown agent. */
   lastSequence: bigint | undefined;
-  /** The sequence number with which its connection began. */
+  /** The sequence number of the first message on the current connection. */
   firstSequence?: bigint;
   /** The state comes only from the row, which may be stale if its writer was killed. */
   byRow: boolean;
@@ -97,6 +98,6 @@ export type Agent = {
   connectedTo: string | undefined;
   /** The agent moved to another replica or was deleted, so this record must not be written. */
   gone: boolean;
-  /** Its time and sequence number are newer than its row. */
+  /** True if a heartbeat is buffered and not yet written to the row. */
   beats: boolean;
 };

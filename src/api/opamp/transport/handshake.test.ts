@@ -17,6 +17,6 @@ it.each([
   ["no key", { method: "GET", headers: { upgrade: "websocket", "sec-websocket-version": "13" } }, 400],
   ["a short key", { method: "GET", headers: { ...headers, "sec-websocket-key": "abc=" } }, 400],
   ["another version", { method: "GET", headers: { ...headers, "sec-websocket-version": "8" } }, 426],
-] as const)("%s is refused with what would be accepted", (_, request, status) => {
+] as const)("a handshake with %s is rejected with the matching status", (_, request, status) => {
   expect(checkHandshake(request)).toMatchObject({ status });
 });

@@ -1,4 +1,6 @@
-/** Checks a WebSocket handshake (RFC 6455, 4.2) before it takes a place in the accept rate. `ws` completes it. */
+/**
+ * Checks a WebSocket handshake (RFC 6455, 4.2) before it uses a slot of the connection rate limit. `ws` completes it.
+ */
 import type { IncomingMessage } from "node:http";
 
 const VERSION = "13";

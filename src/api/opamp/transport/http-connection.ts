@@ -45,9 +45,9 @@ export class HttpConnection extends Connection {
     return this.send(decodeServerToAgent(frame));
   }
 
-  /** Every answer names the agent: nothing to add. */
+  /** Does nothing, because every poll gets a response anyway. */
   acknowledge(): void {}
-  /** Its next request is the sign of life. */
+  /** Does nothing, because the agent's next poll shows that it is alive. */
   ping(): void {}
 
   close(_code: number, reason: string): void {
@@ -73,7 +73,10 @@ export class HttpConnection extends Connection {
   }
 }
 
-/** Takes messages off the front. A command or an error excludes everything else: it goes alone, or waits for the next. */
+/**
+ * Removes messages from the front of `outbox` and merges them into one response. A command or an error cannot be
+ * merged, so it is sent in a response of its own.
+ */
 export function merge(instanceUid: string, outbox: ServerToAgent[]): ServerToAgent {
   let answer: ServerToAgent = { instanceUid, flags: 0n, capabilities: 0n };
   for (let first = true; ; first = false) {

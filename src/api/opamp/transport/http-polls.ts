@@ -13,7 +13,7 @@ import type { Receive } from "../ingest/receive.ts";
 import type { Registry } from "../ingest/registry.ts";
 
 export type Polls = {
-  /** The answer to one message. Rejects when the agent could not be read from the database. */
+  /** Handles one message and returns the response. Rejects when the agent could not be read from the database. */
   converse: (
     credential: Credential,
     address: string,

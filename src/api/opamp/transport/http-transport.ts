@@ -29,7 +29,7 @@ type Deps = {
 
 /** Smaller responses are not worth compressing. */
 const GZIP_FROM_BYTES = 1_024;
-/** A refused sender gets this long to stop sending and to read why. */
+/** How long a rejected client has to finish sending and read the error before its socket is destroyed. */
 const LINGER_MS = 5_000;
 const BUSY_S = 5;
 
@@ -107,7 +107,7 @@ function refusalOf(is: Exclude<Body["is"], "whole" | "gone">, deps: Deps): Failu
 const retryOf = ({ detail }: Failure): number | undefined =>
   (detail as { retryAfterS?: number } | undefined)?.retryAfterS;
 
-/** Answers without having read the body; what still comes is thrown away, for a bounded time. */
+/** Sends an error response without reading the body. Any remaining body is discarded for up to `LINGER_MS`. */
 async function refuse(
   request: IncomingMessage,
   response: ServerResponse,
@@ -133,7 +133,7 @@ async function send(
   status: number,
   message: ServerToAgent,
 ): Promise<void> {
-  // Over HTTP there is no header byte.
+  // Drop the header byte, which only the WebSocket transport uses.
   let body: Uint8Array = encodeServerToAgent(message).subarray(1);
   if (body.length >= GZIP_FROM_BYTES && /\bgzip\b/i.test(request.headers["accept-encoding"] ?? "")) {
     body = await pack(body);

@@ -1,4 +1,4 @@
-/** One connection between a client and the server's end of it, over a real socket. */
+/** Tests the server side of one WebSocket connection, over a real socket. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -14,7 +14,7 @@ import { createUpgrader, type WebSocketConnection, type WebSocketEvents } from "
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";
 const HANDSHAKE =
   "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
-/** Longer than any test: what needs it to end does not end. */
+/** A close timeout longer than any test, so that no test passes just because it expired. */
 const NEVER_MS = 3_600_000;
 const entrant = {
   credential: { name: "token:x", title: "x", labels: {}, succeeds: [], endsAtMs: undefined },
@@ -74,7 +74,7 @@ async function openedOverTls(): ReturnType<typeof opened> {
   secure.close();
   return { client, connection: await ours.promise };
 }
-/** A client that writes its own bytes; `then` come in one piece with its handshake. */
+/** Connects a raw TCP client. The bytes in `then` are sent in the same write as the handshake. */
 async function raw(then: Buffer = Buffer.alloc(0)): Promise<{ socket: Socket; received: () => Buffer }> {
   const socket = connect({ port: port(), host: "127.0.0.1", allowHalfOpen: true });
   const chunks: Buffer[] = [];
@@ -118,7 +118,7 @@ it("pending replies are sent before a close", async () => {
   expect(((await end) as [number, Buffer]).map(String)).toEqual(["1001", "going"]);
 });
 
-it("a close of the other end is answered with its code", async () => {
+it("a close from the client is answered with the same close code", async () => {
   const { client, connection } = await opened();
   const end = once(client, "close");
   client.close(4_000, "why");
@@ -140,7 +140,7 @@ it("a close that the server starts completes when the peer answers", async () =>
 it.each([
   ["an unmasked frame", Buffer.of(0x82, 1, 1), 1002],
   ["a message of 2^63 bytes", Buffer.of(0x82, 0xff, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0), 1009],
-])("%s: the close arrives although the other end goes on sending", async (_, bytes, code) => {
+])("after %s, the close frame reaches a client that keeps sending", async (_, bytes, code) => {
   const { socket, received } = await raw(bytes);
   const pieces = setInterval(() => socket.write(Buffer.alloc(64 * 1024)), 1);
   const end = once(socket, "end");
@@ -160,7 +160,7 @@ it("a peer that ends or resets the socket without a close frame is disconnected"
   expect(said).toEqual([]);
 });
 
-it("pings are answered with their content, also between fragments; pongs are signs of life", async () => {
+it("pings are answered with their payload, even between fragments, and pongs are reported", async () => {
   const { client, connection } = await opened();
   const pinged = once(client, "ping");
   const ponged = once(client, "pong");
@@ -180,7 +180,7 @@ it("pings are answered with their content, also between fragments; pongs are sig
 it.each([
   ["TCP", opened],
   ["TLS", openedOverTls],
-])("over %s, pings and pongs are no incomplete message, but count while one keeps them in memory", async (_, open) => {
+])("over %s, pings and pongs count as buffered bytes only while a message is incomplete", async (_, open) => {
   const { client, connection } = await open();
   const pingPong = async (): Promise<void> => {
     client.pong("abc");
@@ -196,7 +196,7 @@ it.each([
   expect([first?.bytes, connection.partial()]).toEqual([7 + 140, { bytes: 7 + 2 * 140, sinceMs: first?.sinceMs }]);
 });
 
-it("agrees to no extension and no subprotocol", async () => {
+it("the handshake accepts no extension and no subprotocol", async () => {
   const offers = "Sec-WebSocket-Protocol: chat\r\nSec-WebSocket-Extensions: permessage-deflate\r\n\r\n";
   const socket = connect({ port: port(), host: "127.0.0.1" });
   socket.write(HANDSHAKE.slice(0, -2) + offers);

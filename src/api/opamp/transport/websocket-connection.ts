@@ -19,9 +19,9 @@ export type WebSocketEvents = {
   endOfTurn: DeferredWrites;
   onFrame: (connection: WebSocketConnection, data: Buffer, isBinary: boolean) => void;
   onPong: (connection: WebSocketConnection) => void;
-  /** It broke the protocol, or its message is too large; the connection is ending. */
+  /** Called when the client violates the protocol or sends too large a message. The connection is then closing. */
   onFault: (connection: WebSocketConnection, fault: { isTooLarge: boolean; message: string }) => void;
-  /** The socket failed; it ends. */
+  /** Called on a socket error, which ends the connection. */
   onFailed: (connection: WebSocketConnection, error: Error) => void;
   onSlowReader: (connection: WebSocketConnection) => void;
   /** Called once. `code` is the peer's close code, or 1006 if it sent none. */
@@ -57,11 +57,14 @@ export class WebSocketConnection extends Connection {
   private readonly ws: WebSocket;
   private readonly socket: Socket;
   private readonly events: WebSocketEvents;
-  /** After a cut or a text message, nothing more is passed on. */
+  /** False after `cut` or a text message. Later frames are then ignored. */
   private isReading = true;
   /** After a fault, `ws` discards what it reads. */
   private hasFault = false;
-  /** Positions in `socket.bytesRead`: how much is accounted for by complete frames, and when that last was everything. */
+  /**
+   * Offsets in `socket.bytesRead`. `completeBytes` is the end of the complete frames. `drainedAt` is the last offset at
+   * which no incomplete data was buffered.
+   */
   private completeBytes: number;
   private drainedAt: number;
   private partialSinceMs: number | undefined;
@@ -153,8 +156,8 @@ export class WebSocketConnection extends Connection {
 
   /**
    * The bytes that an incomplete message may keep in memory, and when that was first seen here (monotonic
-   * milliseconds). `ws` does not tell, so this counts what the socket has read since. It misses only the rest of the
-   * read that completed the previous message, at most 64 KiB.
+   * milliseconds). `ws` does not expose this, so it is estimated from the bytes read since the last complete message.
+   * It misses only the rest of the read that completed the previous message, at most 64 KiB.
    */
   partial(): { bytes: number; sinceMs: number } | undefined {
     const bytes = this.socket.bytesRead - this.drainedAt;
@@ -172,7 +175,7 @@ export class WebSocketConnection extends Connection {
   }
 
   private received(data: Buffer, isBinary: boolean): void {
-    // Its size on the wire is unknown: it may have come in fragments.
+    // A message may be fragmented, so its size on the wire is unknown. Count all bytes read so far as complete.
     this.completed(Number.POSITIVE_INFINITY);
     if (!this.isReading) return;
     this.isReading = isBinary;

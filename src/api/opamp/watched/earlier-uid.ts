@@ -9,13 +9,16 @@ import { applyDescription, blankRecord } from "../ingest/apply-report.ts";
 import type { Registry } from "../ingest/registry.ts";
 import type { Connection } from "../transport/connection.ts";
 
-/** Undefined if the sender is not watched, has a row, or continues no other. */
+/** Returns undefined if the sender is not a watched host, already has a row, or matches no offline host. */
 export type FindEarlierUid = (connection: Connection, message: AgentToServer) => Promise<string | undefined>;
 type Deps = { pool: Pool; registry: Registry; now: () => Date };
 
 /** Time for a dead connection to fail its ping, and for another replica to write a disconnect. */
 const SETTLE_MS = 750;
-/** A UID that was handed out is not connected until the collector's next message. */
+/**
+ * How long an assigned UID is reserved. It still looks offline until the collector's next message, and must not be
+ * assigned twice.
+ */
 const RESERVED_MS = 5_000;
 const GATHER_MS = 40;
 const UID_CHARS = 36;
@@ -35,7 +38,7 @@ export function createFindEarlierUid({ pool, registry, now }: Deps): FindEarlier
   });
   const isOffline = ({ uid, isConnected, lastSeenMs }: Namesake): boolean => {
     const agent = registry.get(uid);
-    // This process knows sooner than the row.
+    // Prefer the in-memory state, which is more current than the row.
     const isHeld =
       agent === undefined ? isConnected : agent.connection !== undefined || agent.connectedTo !== undefined;
     return !isHeld && (agent?.record?.lastSeenAt.getTime() ?? lastSeenMs) >= (reserved.get(uid) ?? 0);

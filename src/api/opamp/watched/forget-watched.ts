@@ -1,4 +1,4 @@
-/** Deletes the offline watched hosts that another agent continues, or that are not expected to return. */
+/** Deletes offline watched hosts that came back under a new UID, or that are not expected to return. */
 import { FORGET_WATCHED_MS, pairSuccessions } from "../../../domain/watch/succession.ts";
 import { notifyAgentChanges } from "../../../store/agent/agents.ts";
 import { forgetWatched, mergeWatched, readSuccessions } from "../../../store/agent/watched-hosts.ts";

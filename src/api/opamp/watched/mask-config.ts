@@ -24,7 +24,7 @@ const MAX_KEPT_CHARS = 4 * 1024 ** 2;
 const READER_MS = 5_000;
 
 export function createMaskConfig(): MaskConfig {
-  // Many hosts report the same bytes.
+  // Cache the results, because many hosts report identical files.
   const known = new Map<string, Masked>();
   let keptChars = 0;
   let reader: ReadMap | undefined;

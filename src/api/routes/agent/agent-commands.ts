@@ -90,7 +90,7 @@ async function command(deps: Deps, asked: Asked, by: Principal): Promise<z.outpu
   }
 }
 
-/** AcceptsRestartCommand of OpAMP. */
+/** OpAMP's AcceptsRestartCommand capability bit. */
 const ACCEPTS_RESTART = 0x400n;
 
 function refuse(target: CommandTarget, kind: CommandKind): void {
@@ -108,7 +108,9 @@ function refuse(target: CommandTarget, kind: CommandKind): void {
 
 const LOOK_MS = 500;
 
-/** Waits for the agent's replica to run the command. For a resync, returns what was sent. */
+/**
+ * Waits for the agent's replica to run the command. For a resync, returns the hash of the configuration that was sent.
+ */
 async function answerOf({ pool, listener, now }: Deps, id: string, host: string): Promise<string | null> {
   const untilMs = performance.now() + COMMAND_WAIT_MS;
   for (;;) {

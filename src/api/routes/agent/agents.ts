@@ -294,7 +294,7 @@ function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof sc
     },
   };
 }
-/** Times that come out of PostgreSQL inside JSON carry an offset. */
+/** Normalizes a timestamp to UTC, because timestamps in PostgreSQL's JSON output have a time zone offset. */
 const utc = (text: string): string => new Date(text).toISOString();
 
 const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof schemas.agentDetail> => ({

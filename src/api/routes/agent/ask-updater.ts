@@ -18,7 +18,7 @@ type Kind = "logs" | "reload";
 type Question<K> = { uid: string; request: HostRequest & { kind: K }; principal: string; reason?: string | undefined };
 
 const SEND_WITHIN_MS = 5_000;
-/** Clients give up after 30 seconds. */
+/** How long to wait for the updater. Must stay below the 30-second timeout of API clients. */
 const WAIT_MS: Readonly<Record<Kind, number>> = { logs: 15_000, reload: 27_000 };
 const POLL_MS = 500;
 

@@ -15,7 +15,7 @@ export async function deleteAgents(
   uids: readonly string[],
   { principal, reason, force, now }: DeleteRequest,
 ): Promise<{ uid: string; hostName: string; fleet: string | null }[]> {
-  // First, because an updater has the fleet of its collector.
+  // Read all fleets before deleting anything, because an updater's fleet is found through its collector.
   const fleets = new Map<string, string | null>();
   for (const uid of uids) fleets.set(uid, await readAgentFleet(tx, uid));
   const deleted = [];
@@ -29,7 +29,7 @@ export async function deleteAgents(
     if (row !== undefined) deleted.push({ uid, hostName: row.hostName, fleet: fleets.get(uid) ?? null });
   }
   await removeTokenMembers(tx, uids);
-  // Last, so that no row is awaited while the audit log is locked.
+  // Audit last, so that the transaction never waits for a row lock while it has the audit log locked.
   for (const { uid, hostName, fleet } of deleted) {
     const detail = { reason, hostName, ...(fleet !== null && { fleet }), ...(force && { force }) };
     await appendAudit(tx, { principal, action: "agents.delete", object: uid, outcome: "accepted", detail }, now);

@@ -24,7 +24,10 @@ type Deps = {
   tls?: { cert: string } | undefined;
 };
 
-/** A mistyped name must not produce a host that trusts upstream's signer for it and then refuses every archive. */
+/**
+ * Throws `not_found` for an unknown distribution. Otherwise a typo would set up a host that trusts upstream's signer
+ * and rejects every archive.
+ */
 function collectorOf(artifacts: DistributionSettings | undefined, name: string): HostCollector | undefined {
   const found = artifacts && resolveDistribution(artifacts, name);
   const isKnown =

@@ -13,7 +13,7 @@ export const opampRoutes =
       method: "POST",
       url: BRAND.opampPath,
       schema: { hide: true },
-      // Ten thousand agents poll: no line per request. Refusals have their own log.
+      // Do not log each request, because thousands of agents poll. Refusals are logged separately.
       logLevel: "warn",
       handler(request, reply) {
         reply.hijack();

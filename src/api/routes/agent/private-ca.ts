@@ -2,7 +2,10 @@
 import { X509Certificate } from "node:crypto";
 import { rootCertificates } from "node:tls";
 
-/** The self-signed certificate in a chain, unless it is a public root. The text may also hold the private key. */
+/**
+ * The self-signed certificate in a chain, unless it is a public root. `chain` may also contain the private key, which
+ * is ignored.
+ */
 export function privateCaOf(chain: string): string | undefined {
   const root = (chain.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [])
     .map((pem) => new X509Certificate(pem))

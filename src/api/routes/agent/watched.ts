@@ -57,7 +57,7 @@ export const watchedRoutes =
     });
   };
 
-/** Many times faster than YAML, but it rounds huge integers. */
+/** Tries JSON first, which parses many times faster than YAML but rounds huge integers. */
 const readJson: ReadMap = (text) => {
   try {
     return JSON.parse(text) as Record<string, unknown>;
@@ -68,7 +68,7 @@ const readJson: ReadMap = (text) => {
 
 function groupOf({ sealed, attributes, ...row }: GroupRow, cipher: ConfigCipher, read: ReadMap): Group {
   const effective = sealed === null ? undefined : readEffective(cipher, sealed, read);
-  // Masked again: during an upgrade, a server of the previous release may have stored the report as it came.
+  // Mask again, because during an upgrade a server of the previous release may have stored the report unmasked.
   return { ...row, files: sharedFiles(maskFiles(effective?.files ?? []), attributes) };
 }
 

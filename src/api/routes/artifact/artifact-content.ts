@@ -21,7 +21,7 @@ export type ContentDeps = {
   /** The keys from `secrets.keyFile`. There are two during a rotation. */
   keys: Keys;
   streams: OpenRange;
-  /** 0: no age limit. */
+  /** The maximum age of a download token. 0 means no limit. */
   downloadTokenTtlMs: number;
   maxConcurrentDownloads: number;
   now: () => Date;
@@ -32,9 +32,9 @@ const params = z.object({ id: z.uuid(), file: z.string().max(200) });
 const AUDIT_EVERY_MS = 60_000;
 /** Spreads the retries of throttled hosts. */
 const BUSY_RETRY_S = { least: 5, spread: 10 };
-/** Agents whose refusals are remembered; beyond, the oldest are forgotten. */
+/** How many recent refusals are remembered to throttle auditing. The oldest are dropped first. */
 const REMEMBERED = 10_000;
-/** Created once: every download ends with it. */
+/** The abort reason of every download, shared to avoid creating an Error each time. */
 const CLOSED = new Error("the host closed the connection");
 
 /** `GET` and `HEAD /artifacts/:id/content/:file`. */
@@ -57,13 +57,13 @@ export const artifactContentRoutes =
         const artifact = await admit(deps, request, request.params, refused, lookUp);
         const part = partOf(request, artifact);
         if (typeof part === "number") return answerNothing(reply, part, artifact);
-        // an empty stream: the length stays that of the archive
+        // Send an empty stream, so that Content-Length stays the archive's size.
         if (request.method === "HEAD") return answer(reply, part, artifact).send(Readable.from([]));
         if (downloads >= deps.maxConcurrentDownloads)
           throw failure("downloads_busy", {
             retryAfterS: BUSY_RETRY_S.least + Math.floor(deps.chance() * BUSY_RETRY_S.spread),
           });
-        // The host left while its token was checked. "close" is not repeated, so its place would never be freed.
+        // The host disconnected during the token check. "close" has already fired, so a slot would never be freed.
         if (reply.raw.closed) return reply.hijack();
         downloads++;
         const gone = new AbortController();

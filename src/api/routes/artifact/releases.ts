@@ -87,12 +87,12 @@ async function change(
     throw failure("not_found", { what: `release ${release.distribution} ${release.version}` });
   const { changed, held } = await transaction(pool, (tx) => CHANGES[action](tx, release, entry, at));
   const told = await refresh(held, action);
-  // the rows stop offers without a workflow, but a rollout resumes only when notified
+  // A revocation stops offers through the database alone, but a rollout resumes only if its workflow is notified.
   if (!told && action === "unrevoke") throw failure("control_unanswered", { control: action });
   return { ...release, changed, rollouts: held.map(({ fleet, n }) => `${fleet}/${n}`) };
 }
 
-/** A release in use is refused with a list of its users, and the refusal is audited. */
+/** Deletes a release. If it is in use, the request fails with a list of what uses it, and the refusal is audited. */
 async function remove({ pool, now }: ReleaseRouteDeps, release: ReleaseName, reason: string, principal: Principal) {
   if (reason === "") throw failure("reason_required", { action: "delete" });
   const at = now();

@@ -15,7 +15,7 @@ import { livingWorkers } from "../../../store/workers.ts";
 import { isAnswering } from "../../views/show-depot.ts";
 import { verifyRelease } from "../../../verify/verify-release.ts";
 
-/** The staging folder as uploads need it; the worker of this host prepared it. */
+/** The operations that uploads need on the staging folder, which this host's worker sets up. */
 export type StagingPort = {
   received(sha256: string, holder: string): Promise<{ bytes: number; staged: boolean }>;
   sweep(before: Date): Promise<void>;

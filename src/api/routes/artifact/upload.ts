@@ -16,7 +16,7 @@ const admin = { access: "admin" } as const;
 const OPEN_LIMIT_BYTES = 20 * 1024 ** 2;
 /** A sender that is idle this long is dropped, so that another can upload the archive. */
 const IDLE_MS = 60_000;
-/** Each holds a connection to the database while it lasts. */
+/** The limit of concurrent chunk uploads, because each occupies a database connection. */
 const PIECES_AT_ONCE = 4;
 const refusals = { ...problems, 413: problem, 422: problem, 507: problem };
 

@@ -95,7 +95,7 @@ const exportRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): unk
       const visible = visibleFleets(request);
       const rows = exportAudit(pool, { from: dateOf(request.query.from), to: dateOf(request.query.to), visible });
       reply.header("cache-control", "no-store").header("content-disposition", 'attachment; filename="audit.jsonl"');
-      // a stream is sent as it is
+      // The cast is safe, because Fastify sends a stream without serializing it.
       return reply.type("application/x-ndjson").send(Readable.from(linesOf(rows, visible)) as never);
     },
   });
@@ -107,8 +107,8 @@ function showEntry(row: AuditRow, visible: FleetLimit): z.output<typeof auditPag
 }
 
 /**
- * To verify the chain offline, a reader needs `detail` as it is stored. A part of the log cannot be verified, and its
- * hashes would confirm guesses about the hidden entries in between.
+ * A full export includes the hashes and the stored `detail`, which offline verification needs. A partial export omits
+ * the hashes: it cannot be verified, and they would confirm guesses about the hidden entries.
  */
 async function* linesOf(rows: ReturnType<typeof exportAudit>, visible: FleetLimit): AsyncGenerator<string> {
   for await (const { prevHash, hash, ...row } of rows)

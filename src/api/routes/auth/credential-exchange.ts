@@ -56,7 +56,10 @@ export const credentialExchangeRoute =
     });
   };
 
-/** Only a valid secret revokes: an old one must not cut off the host that has replaced it. */
+/**
+ * Revokes the caller's host credential. The secret must still be valid, so that a replaced secret cannot disconnect the
+ * host that has the new one.
+ */
 async function revokeOwn({ pool, keys, now }: Deps, secret: string, address: string): Promise<SelfRevocation> {
   const decrypted = createHostSecrets(keys).read(secret);
   if (decrypted !== undefined) await recoverHostCredentials(pool, [decrypted], now());
@@ -68,7 +71,7 @@ async function revokeOwn({ pool, keys, now }: Deps, secret: string, address: str
     if (!isValid || row === undefined) return { outcome: "already_invalid" };
     if (row.usedBy.length > 1) return { outcome: "shared" };
     await revokeHostCredential(tx, host);
-    // The host has left for good. Its fleet and an open rollout must not wait for it, and it may be watched again.
+    // Delete the host's agents, so that no fleet or rollout waits for it, and it can return as a watched host.
     const request = { principal: "system", reason: `unenrolled by the host, from ${address}`, now: now() };
     const deleted = await deleteAgents(tx, await readCredentialAgents(tx, host), { ...request, force: true });
     await auditRevocation(tx, row, request, deleted.find(({ fleet }) => fleet !== null)?.fleet);
@@ -76,7 +79,10 @@ async function revokeOwn({ pool, keys, now }: Deps, secret: string, address: str
   });
 }
 
-/** A host credential is refused, or a lost host could get another before it is revoked. */
+/**
+ * Authenticates the request's enrollment token. A host credential is rejected, because a compromised host could
+ * otherwise obtain a second credential before its own is revoked.
+ */
 async function sharedTokenOf(request: FastifyRequest, { pool, now }: Deps): Promise<SharedToken> {
   const secret = bearerOf(request);
   if (secret === undefined) throw failure("unauthenticated", undefined);

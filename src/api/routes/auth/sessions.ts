@@ -23,7 +23,7 @@ import { rightsOf } from "../../../domain/access/rights.ts";
 type SessionDeps = {
   pool: Pool;
   now: () => Date;
-  /** Whether browsers reach us by https: the cookie is then sent nowhere else. */
+  /** Whether browsers reach the server over HTTPS. If so, the cookie is marked `Secure`. */
   secure: boolean;
   identity?: Identity | undefined;
 };
@@ -106,7 +106,7 @@ const endRoute = (app: App, deps: SessionDeps): unknown =>
         });
       setSessionCookie(reply, "", 0, deps.secure);
       if (by.session?.via !== "oidc" || deps.identity === undefined) return reply.code(204).send(null);
-      // ended here whether or not the provider answers
+      // The local session has already ended, so a provider error is only logged.
       const url = await deps.identity.provider.signOutUrl().catch((error: Error) => {
         request.log.warn({ err: error }, "failed to look up the identity provider's sign-out endpoint");
         return undefined;

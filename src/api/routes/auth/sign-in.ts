@@ -32,7 +32,7 @@ export type SignInDeps = {
   pool: Pool;
   now: () => Date;
   settings: Pick<ServerSettings, "mode" | "auth"> & { server: Pick<ServerSettings["server"], "publicUrl"> };
-  /** Absent: there is no sign-in by OIDC. */
+  /** Absent if OIDC sign-in is not configured. */
   identity?: Identity | undefined;
   secure: boolean;
 };
@@ -221,7 +221,7 @@ const browserOf = (request: FastifyRequest, { secure }: SignInDeps) => ({
   replaces: sessionSecretOf(request, secure),
 });
 
-/** Audits a refusal and gives it back, to be thrown. */
+/** Audits a failed sign-in, and returns `error` for the caller to throw. */
 async function refuse<F extends { code: string; message: string }>(
   deps: SignInDeps,
   request: FastifyRequest,

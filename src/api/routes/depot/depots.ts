@@ -153,7 +153,7 @@ async function drain(
     });
   const awake = await wakeReplication(`${action} of ${nodeId}`).then(
     () => true,
-    () => false, // the watchdog of the workflow starts an execution in any case
+    () => false, // the workflow's watchdog starts replication later anyway
   );
   const when = awake ? "replication starts now" : "replication starts within minutes after Temporal is available again";
   const note =

@@ -95,7 +95,7 @@ const showWindow = (sample: FlowSample): z.output<typeof schemas.agentFlow>["his
   rates: sumRates([sample]),
 });
 
-/** Hosts choose their component IDs, so a fleet can have as many as it has hosts. */
+/** Limits the components in a response. IDs can differ per host, so their number can grow with the fleet. */
 const MAX_COMPONENTS = 500;
 
 async function showFleet(pool: Pool, fleet: string): Promise<z.output<typeof schemas.fleetFlow>> {

@@ -78,7 +78,7 @@ async function showPipelines(pool: Pool, fleet: string, uid: string): Promise<z.
     agent: { uid, hostName: found.hostName },
     source: found.isApplied ? "applied" : "desired",
     hash: found.hash,
-    // Masking keeps every line in its place, but its result may not be valid YAML.
+    // Masking preserves line numbers but may break the YAML, so the pipelines are parsed from the unmasked text.
     yaml: yaml === undefined ? null : maskedText(yaml, await readSecretFlows(pool)),
     ...parsePipelines(yaml ?? ""),
   };

@@ -122,7 +122,7 @@ async function otherSide(pool: Pool, name: string, chosen: Chosen, against: Quer
   return render(pool, proven, name, chosen, () => provenVersion);
 }
 
-/** Larger diffs are skipped, because they are too long to read. */
+/** The time limit for a diff. One that takes longer is omitted, because it would be too long to read. */
 const DIFF_MS = 1_000;
 
 function compare(
@@ -140,5 +140,5 @@ function compare(
   const count = (mark: string): number => lines.filter((line) => line.startsWith(mark)).length;
   return { diff, added: count("+"), removed: count("-") };
 }
-/** A line of equals signs, and the names of both sides. */
+/** The length of a patch's header: a line of equals signs, and the names of both sides. */
 const HEAD_LINES = 3;

@@ -95,7 +95,7 @@ export const fleetRoutes =
     });
   };
 
-/** The state of the last successful rollout stays what new hosts get, but it is not called good while it loses data. */
+/** Adds a warning if hosts in the last known good state are losing data, because new hosts still get that state. */
 async function withProvenWarning(pool: Pool, it: FleetView): Promise<FleetView> {
   const { name, proven, rollout, incident } = it;
   if (proven.commit === null) return it;
@@ -171,7 +171,7 @@ async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof sche
   return fleetViews({ ...contents, gaps, stalls, silences, incidents, broken, pausedCatchUps, losses });
 }
 
-/** Every fleet of Git, and every other one that still has hosts or is broken. */
+/** Lists every fleet in Git, plus removed fleets that still have hosts or are broken. */
 function fleetViews(facts: Facts): z.output<typeof schemas.fleets> {
   const git = facts.snapshot === undefined ? [] : fleetsOf(facts.snapshot);
   const named = new Set([
@@ -187,7 +187,7 @@ function fleetViews(facts: Facts): z.output<typeof schemas.fleets> {
         facts,
       ),
     );
-  // Without a commit, no plan is coming.
+  // Without an applied commit there is nothing to plan, so no host counts as unplanned.
   const unplanned = facts.snapshot === undefined ? 0 : sum(facts.hosts, "unplanned");
   return {
     items,

@@ -112,7 +112,7 @@ async function lift(
   });
 }
 
-/** A misspelled name must not look like a stop that worked. */
+/** Rejects an unknown fleet, so that a freeze with a misspelled name does not appear to have worked. */
 async function requireFleet(tx: Db, fleet: string | null): Promise<void> {
   if (fleet !== null && !(await lockAppliedFleet(tx, fleet))) throw failure("not_found", { what: `fleet ${fleet}` });
 }
@@ -120,7 +120,10 @@ async function requireFleet(tx: Db, fleet: string | null): Promise<void> {
 /** How long a response waits for the refresh, which then continues. A freeze is urgent, and many rollouts take seconds. */
 const REFRESH_MS = { freeze: 250, lift: 2_000 };
 
-/** Shows the change on the rollouts at once. It is already in effect, and a worker repeats this, so a failure is only logged. */
+/**
+ * Updates the state of open rollouts after a freeze is set or lifted. A failure is only logged, because the change is
+ * already in effect and a worker repeats the update.
+ */
 async function refreshRollouts(
   { pool, now }: Deps,
   fleet: string | null,

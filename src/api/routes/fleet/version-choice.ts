@@ -18,7 +18,9 @@ import { showChoice } from "../../views/show-choice.ts";
 export type VersionChoiceDeps = {
   pool: Pool;
   now: () => Date;
-  /** Wakes the planner. Rejects when Temporal does not answer: the row is there, and the planner finds it. */
+  /**
+   * Wakes the planner. Rejects if Temporal is unreachable; the planner then finds the stored choice on its next run.
+   */
   wake: (cause: string) => Promise<void>;
 };
 const tags = ["fleets"];

@@ -82,7 +82,7 @@ function withVisible<T extends { fleets: { fleet: string }[] }>(
   return { ...all, fleets, hiddenFleets: all.fleets.length - fleets.length };
 }
 
-/** The API audits refusals for every route. */
+/** Applies the control and audits it as accepted. Refusals are audited by the shared `auditRefusals` hook. */
 async function controlAudited(deps: CommitDeps, call: CommitCall): ReturnType<typeof controlCommit> {
   const { control, reason, principal } = call;
   const entry = { principal, action: `commit.${control}` };

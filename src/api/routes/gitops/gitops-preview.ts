@@ -45,9 +45,9 @@ export type PreviewDeps = {
   }>;
 };
 
-/** A repository of 64 MiB, with room for JSON. */
+/** Fits a 64 MiB repository plus the overhead of JSON encoding. */
 const BODY_BYTES = 96 * 1024 ** 2;
-/** Hosts by name in one list of the answer; the counts are always complete. */
+/** The limit of hosts in each list of the response. The counts still cover all hosts. */
 const MAX_HOSTS = 1_000;
 const MAX_ISSUES = 1_000;
 
@@ -82,7 +82,7 @@ async function preview(
     ? deps.validateRevision(revision, visible)
     : deps.validateFiles(files.map(toFile), visible));
   const [applied, access] = [await deps.readApplied(), await deps.accessOf(visible)];
-  // The caller knows the files that it has sent.
+  // The caller sent any uploaded files itself, so for those only other teams' issues are hidden.
   const issues = validated.issues.filter((it) => (files === undefined ? access.canRead(it) : !access.isOtherTeams(it)));
   const head = {
     revision: files === undefined ? (revision ?? "the head of the branch") : "files",

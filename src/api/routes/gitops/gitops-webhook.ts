@@ -16,7 +16,7 @@ import { askForSync, requireRepository, type GitopsRouteDeps } from "./gitops.ts
 export type GitopsWebhookDeps = GitopsRouteDeps & {
   /** `gitops.webhookSecret`; undefined when none is configured. Read at each delivery, so that rotating needs no restart. */
   secret: () => Promise<string | undefined>;
-  /** Deliveries per minute, of all senders together. */
+  /** The limit of deliveries per minute, across all senders. */
   perMinute?: number;
 };
 
@@ -98,7 +98,7 @@ async function readSecrets({ secret }: GitopsWebhookDeps): Promise<SecretValues>
   return secretValues(text, "the webhook secret");
 }
 
-/** The signature is over the bytes, so this scope parses nothing; another content type answers 415. */
+/** Keeps JSON bodies as raw bytes, because the signature covers those. Any other content type gets 415. */
 function readRawJson(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("application/json", { parseAs: "buffer", bodyLimit: MAX_BYTES }, (_request, body, done) => {

@@ -129,7 +129,7 @@ const showFacets = ({ failureClass, ...facets }: Facets): z.output<typeof schema
   class: failureClass,
 });
 
-/** Hosts of one group, or of all that the list of groups does not name. */
+/** The failed hosts of one failure group. The group `rest` means all failures outside the listed groups. */
 async function hostsOf(pool: Pool, { fleet, n }: Asked, group: string): Promise<string[]> {
   const failed = await readFailed(pool, fleet, n);
   if (group !== REST) return failed.filter((it) => keyOf(groupKey(it)) === group).map(({ host }) => host);
@@ -138,7 +138,7 @@ async function hostsOf(pool: Pool, { fleet, n }: Asked, group: string): Promise<
 }
 const REST = "rest";
 
-/** Short enough for a link, the same on every replica. */
+/** A failure group's ID: a hash of its key, short enough for a URL and the same on every replica. */
 const keyOf = (key: string): string => createHash("sha256").update(key).digest("base64url").slice(0, 16);
 
 const sumOf = (rows: readonly FailureCount[]): number => rows.reduce((sum, { count }) => sum + count, 0);

@@ -31,7 +31,10 @@ const tags = ["rollouts"];
 const place = z.object({ createdUs: z.string().regex(/^\d{1,17}$/), fleet: z.string(), n: z.int().max(2_147_483_647) });
 const KEY = z.string().min(1).max(200);
 
-/** A token never counts as a sign-in, nor does a session opened with one: an admin chooses a token's owner. */
+/**
+ * Only an OIDC session proves who the user is. An API token, or a session opened with one, does not, because an admin
+ * can name any owner.
+ */
 const signInOf = ({ session }: Principal, { identity }: RolloutRouteDeps): SignIn => ({
   isOidc: session?.via === "oidc",
   isOidcRequired: identity?.rules.requiredForTwoPerson === true,
