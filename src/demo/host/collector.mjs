@@ -1,10 +1,9 @@
 #!/usr/bin/env node
 /*
- * Demo collector: stands in for otelcol-contrib on demo hosts. It answers --version, validates a configuration, and
- * serves the configured health and metrics endpoints. Its traffic is simulated (see `exportOutcome`).
- *
- * It is one file without dependencies, for Node 20 or newer. It has no top-level import or require, because it is
- * installed without an extension, and may then be loaded as either ESM or CommonJS.
+ * Demo collector: stands in for otelcol-contrib on demo hosts. It answers --version, validates a configuration and serves
+ * the health and metrics endpoints that the configuration names. Its traffic is made up (see `exportOutcome`). One file without dependencies; Node 20 or newer. It runs as a module
+ * and as a script, because a file without ending is either, depending on the folder above it: hence no import and no
+ * require at the top.
  */
 const NAME = "otelcol-contrib";
 const VERSION = "@VERSION@";
@@ -27,7 +26,7 @@ async function load(args) {
   for (let at = 0; at < args.length; at += 1) {
     if (args[at] === "--config") files.push(args[(at += 1)]);
     else if (args[at].startsWith("--config=")) files.push(args[at].slice("--config=".length));
-    else if (args[at] === "--set") at += 1; // Ignored: only the configuration file sets the metrics port.
+    else if (args[at] === "--set") at += 1; // only the configuration file places its metrics
     else if (!/^--(?:feature-gates|set=)/.test(args[at])) throw new Invalid(`unknown flag: ${args[at]}`);
   }
   if (files.length !== 1 || files[0] === undefined) throw new Invalid("at least one config flag must be provided");
@@ -48,7 +47,7 @@ function expand(text) {
   );
 }
 
-// ---- A parser for a subset of YAML: block mappings, lists, scalars, and flow lists of scalars
+// ---- YAML as far as configurations of collectors use it: block mappings, lists, scalars, flow lists of scalars
 
 function readConfig(text) {
   const rows = text.split(/\r?\n/).map((line, index) => ({
@@ -75,7 +74,7 @@ function fail(row, what) {
   throw new Invalid(`yaml: line ${row.number}: ${what}`);
 }
 
-/** The first index outside quotes for which `found` is true, or the line's length if there is none. */
+/** First index outside quotes for which `found` holds; the length of the line when there is none. */
 function outsideQuotes(line, found) {
   let quote = "";
   for (let at = 0; at < line.length; at += 1) {
@@ -125,7 +124,7 @@ function readValue(reader, indent, text) {
   return unquote(text);
 }
 
-/** Items that are not scalars are kept as raw text. */
+/** An item that is more than a scalar is kept as its text. */
 function readList(reader, indent) {
   const items = [];
   for (let row = reader.rows[reader.at]; row?.indent === indent && isItem(row); row = reader.rows[reader.at]) {
@@ -145,7 +144,7 @@ function unquote(text) {
   return /^(["']).*\1$/.test(text) ? text.slice(1, -1) : text;
 }
 
-// ---- Configuration validation
+// ---- what a configuration needs
 
 const asMap = (value) => (value instanceof Map ? value : new Map());
 const asList = (value) => (Array.isArray(value) ? value : []);
@@ -188,7 +187,7 @@ function healthEndpoint(config) {
   return { host: host === "" ? "0.0.0.0" : host, port: Number(port) };
 }
 
-// ---- Simulated traffic
+// ---- made-up traffic
 
 const ITEMS_PER_SECOND = 80;
 const ITEMS_PER_REQUEST = 20;
@@ -308,5 +307,5 @@ async function listen({ host, port }, answer) {
 
 main().catch((error) => {
   process.stderr.write(`Error: ${error instanceof Error ? error.message : String(error)}\n`);
-  process.exit(1); // An open server must not keep the process running.
+  process.exit(1); // a server that was opened before the error must not keep it running
 });
