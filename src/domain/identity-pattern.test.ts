@@ -64,7 +64,7 @@ describe("anchored identity patterns", () => {
   });
 
   it.each(["^(a$", "^a{2,1}$", "^a**$", "^[z-a]$", `^${"a".repeat(2_000)}$`])(
-    "%.20s is no usable pattern",
+    "the invalid or overlong pattern %.20s is refused",
     (pattern) => {
       expect(() => compilePattern(pattern)).toThrow(expect.objectContaining({ code: "identity_pattern_refused" }));
     },

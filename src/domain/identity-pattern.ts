@@ -7,10 +7,12 @@ import { RE2JS } from "re2js";
 import { failure, isFailure } from "./errors.ts";
 
 const MAX_PATTERN_CHARS = 1_024;
-/** Groups that only group. Inline flags are refused: `(?m)` moves the anchors, look-around is not RE2. */
+/**
+ * Non-capturing and named groups. Other `(?` forms are refused: `(?m)` changes the anchors, and RE2 has no lookaround.
+ */
 const PLAIN_GROUP = /^\?(?::|P?<[A-Za-z_]\w*>)/;
 
-/** Index behind the character class that opens at `open`; -1 when it never closes. A `]` in first place is a literal. */
+/** The index after the character class that starts at `open`, or -1 if it is unclosed. A leading `]` is a literal. */
 function endOfClass(pattern: string, open: number): number {
   let at = open + 1;
   if (pattern[at] === "^") at += 1;
@@ -26,7 +28,7 @@ function endOfClass(pattern: string, open: number): number {
   return -1;
 }
 
-/** What one top-level alternative begins and ends with, where it counts: neither escaped nor inside a class or group. */
+/** The anchors of one top-level alternative. An anchor that is escaped or inside a class or group does not count. */
 type Alternative = { opensWithCaret: boolean; endsWithDollar: boolean };
 
 /** Splits at the top-level `|`. Undefined if the pattern contains syntax that cannot be validated. */
@@ -77,8 +79,8 @@ export function isAnchored(pattern: string): boolean {
 }
 
 /**
- * The test for one identity. It takes time linear in the identity.
- * Throws `identity_pattern_refused` when the pattern is not anchored, longer than 1,024 characters or not RE2.
+ * Returns a matcher that runs in time linear in the identity's length. Throws `identity_pattern_refused` when the
+ * pattern is not anchored, longer than 1,024 characters or not RE2.
  */
 export function compilePattern(pattern: string): (identity: string) => boolean {
   if (pattern.length > MAX_PATTERN_CHARS)

@@ -30,7 +30,7 @@ describe("release_available", () => {
       fleets: [use("web", "0.161.0"), use("edge", "0.161.0"), use("core", "0.160.0")],
     });
   });
-  test("is over when no fleet is older, and when the release was revoked", () => {
+  test("resolves when no fleet is on an older version, or when the release is revoked", () => {
     expect(evaluateNotice("release_available", NEW, { ...nothing, uses: [use("web", "0.163.0")] })).toMatchObject({
       text: expect.stringMatching(/^(?!.*web).*otelcol-contrib 0\.163\.0/) as string,
       settled: expect.stringMatching(/otelcol-contrib/) as string,
@@ -48,7 +48,7 @@ describe("release_revoked", () => {
     { ...NEW, fleet: null, hosts: 2 },
     { ...NEW, version: "0.162.0", fleet: "edge", hosts: 99 },
   ];
-  test("says where it runs, and where it is still desired", () => {
+  test("reports the hosts that run the release, and the fleets that still desire it", () => {
     const facts = { ...nothing, runs, revoked: [bad], uses: [use("edge", "0.163.0")] };
     expect(evaluateNotice("release_revoked", NEW, facts)).toMatchObject({
       text: expect.stringMatching(
@@ -61,7 +61,7 @@ describe("release_revoked", () => {
       ],
     });
   });
-  test("stays open even if no host runs it, and resolves when it is allowed again", () => {
+  test("stays open even if no host runs the release, and resolves when the revocation is lifted", () => {
     expect(evaluateNotice("release_revoked", NEW, { ...nothing, revoked: [bad] })).toMatchObject({
       text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*ada.*eats disks\D*$/) as string,
       settled: null,
@@ -74,7 +74,7 @@ describe("release_revoked", () => {
 
 describe("release_too_old", () => {
   const incomplete = [{ ...NEW, message: "release too old or incomplete: .sigstore.json does not exist" }];
-  test("says what is missing and who waits for it", () => {
+  test("names the missing file and the fleets that need the release", () => {
     expect(
       evaluateNotice("release_too_old", NEW, { ...nothing, incomplete, uses: [use("edge", "0.163.0")] }),
     ).toMatchObject({
@@ -98,7 +98,7 @@ describe("release_too_old", () => {
   });
 });
 
-test("many fleets are counted, not listed", () => {
+test("a notice names five fleets and counts the rest", () => {
   const uses = Array.from({ length: 12 }, (_, i) => use(`f${String(i).padStart(2, "0")}`, "0.161.0"));
   expect(evaluateNotice("release_available", NEW, { ...nothing, uses }).text).toMatch(
     /otelcol-contrib 0\.163\.0.*f00, f01, f02, f03, f04\D+7\D+0\.161\.0/,

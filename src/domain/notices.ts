@@ -43,9 +43,9 @@ export type NoticeState = (typeof NOTICE_STATES)[number];
 
 /** Collectors that report a release, by fleet (null: unassigned). */
 export type Runs = ReleaseSubject & { fleet: string | null; hosts: number };
-/** A certificate as it was seen last. Times in milliseconds. */
+/** A certificate as last observed. `fromMs` and `toMs` are its validity period. */
 export type CertificateFact = { place: string; subject: string; fingerprint: string; fromMs: number; toMs: number };
-/** A token that has an end. */
+/** A token with an expiry time. */
 export type TokenFact = {
   what: "api" | "enrollment";
   id: string;
@@ -83,7 +83,7 @@ const isOf = (subject: ReleaseSubject) => (it: ReleaseSubject) =>
   it.distribution === subject.distribution && it.version === subject.version;
 const nameOf = ({ distribution, version }: ReleaseSubject): string => `${distribution} ${version}`;
 
-/** One rule per kind: a kind without one does not compile. */
+/** The function that evaluates each kind of notice. */
 const JUDGES: Judges = {
   release_available: (subject, { uses, revoked }) => {
     const fleets = fleetsBehind(subject, uses);
@@ -197,7 +197,7 @@ function whereFleetsAre(fleets: readonly FleetUse[]): string {
     .join(", ");
 }
 
-/** Fleets that a text names one by one. */
+/** Maximum number of fleets that a text lists by name. */
 const NAMED = 5;
 
 /** "fleet core", "fleets edge, web", "fleets a, b, c, d, e and 7 more". */

@@ -11,14 +11,14 @@ const none: NeedFacts = {
 };
 const rollout = { fleet: "edge", n: 9, reason: "threshold: 25 failed", since, approval: null, wave: null };
 
-it("is empty when all is well", () => {
+it("the overview lists nothing when everything is healthy", () => {
   const running = { ...rollout, state: "running" };
   const well = { nodeId: "depot-1", isAnswering: true, since: null, error: null, badDisks: 0 };
   const copies = { name: "x", word: "replicated", since };
   expect(needsOf({ ...none, rollouts: [running], depots: [well], artifacts: [copies] })).toEqual([]);
 });
 
-it("is named by kind, the worst first, the oldest of a kind first", () => {
+it("the overview sorts its items by severity, and the oldest first within a kind", () => {
   const needs = needsOf({
     rollouts: [
       { ...rollout, state: "waiting_approval", approval: "two_person", wave: "10%" },

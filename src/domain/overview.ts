@@ -31,7 +31,7 @@ export const NEED_KINDS = [
 export type NeedKind = (typeof NEED_KINDS)[number];
 export type Need = {
   kind: NeedKind;
-  /** What it is about: a fleet's name, `fleet/n`, a depot, a release, `git`. */
+  /** The affected object, such as a fleet's name, `fleet/n`, a depot, a release or `git`. */
   subject: string;
   fleet: string | null;
   n: number | null;
@@ -47,7 +47,7 @@ export type NeedFacts = {
     state: string;
     reason: string;
     since: Date;
-    /** Only its promotion holds it. */
+    /** True if the promotion gate is the rollout's only hold. */
     awaitsPromotion?: boolean;
     /** The approval that the waiting wave needs. */
     approval: "none" | "required" | "two_person" | null;
@@ -91,7 +91,7 @@ export function needsOf({
   incidents = [],
   programs = [],
 }: NeedFacts): Need[] {
-  // An incident stands for the hosts of its fleet.
+  // A fleet's delivery incident replaces the items for its stalled and silent hosts.
   const isAlone = (it: { fleet: string | null }): boolean => !incidents.some(({ fleet }) => fleet === it.fleet);
   const all = [
     ...rollouts.flatMap(needOfRollout),
@@ -133,7 +133,7 @@ const needOfBroken = ({ fleet, error, since }: BrokenFleet): Need => ({
   todo: BROKEN_ADVICE,
 });
 
-/** It names the largest loss. The fleet's page has the others. */
+/** Reports only the largest loss. The fleet's page lists the others. */
 function needOfLosses(it: FleetLosses & { since: Date }): Need[] {
   const { fleet, remaining, losses, since } = it;
   return losses.slice(0, 1).map((loss) => ({
@@ -213,7 +213,7 @@ function needOfRollout({
   return [{ ...it, kind: "approval", says, todo: `approve the wave: myrctl rollouts approve ${fleet}/${n}` }];
 }
 
-/** Also of a repository that cannot be read: then no commit was refused, and none is named. */
+/** Covers both a rejected commit and an unreadable repository, for which there is no rejected commit to name. */
 function needOfGit({ message, applied, since }: NeedFacts["git"]): Need {
   const kept = applied === null ? "no commit is applied" : `${applied.slice(0, 7)} stays applied`;
   const says = `${withoutKept(message ?? "the newest revision is not applied")}; ${kept}`;

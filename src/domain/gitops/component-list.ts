@@ -18,7 +18,7 @@ import type { IssueCode } from "./issue-codes.ts";
 import type { Blueprint } from "./kinds.ts";
 import { isPlainMap } from "./parse/plain-json.ts";
 
-/** Component types (`otlp`, not `otlp/eu`) by section. Plain data. */
+/** Component types (`otlp`, not `otlp/eu`) by section. */
 export type ComponentList = Record<ComponentSection, string[]>;
 export type ComponentListResult = { ok: true; list: ComponentList } | { ok: false; message: string };
 export type ComponentProblem = Omit<RenderProblem, "code"> & { code: IssueCode };

@@ -13,7 +13,7 @@ const PART = /(\d+(?:\.\d+)?|\.\d+)(ms|us|µs|ns|d|h|m|s)/gy;
 /** Longer than any rollout may be planned for, short enough for every timer and timestamp. */
 const MAX_MS = 366 * 24 * 3_600_000;
 
-/** The duration in whole milliseconds, or undefined when `text` is not one. Negative durations are not ones. */
+/** Returns whole milliseconds, or undefined if `text` is malformed, negative or longer than `maxMs`. */
 export function parseDuration(text: string, maxMs = MAX_MS): number | undefined {
   if (text === "0") return 0;
   let ms = 0;
@@ -26,7 +26,7 @@ export function parseDuration(text: string, maxMs = MAX_MS): number | undefined 
   return Math.round(ms);
 }
 
-/** Milliseconds of a duration that validation has accepted. Throws on any other text: that is a defect of ours. */
+/** Milliseconds of a duration that validation has accepted. Any other text is a bug in the caller, and throws. */
 export function durationMs(text: string): number {
   const ms = parseDuration(text);
   if (ms === undefined) throw new TypeError(`not a duration: ${text}`);

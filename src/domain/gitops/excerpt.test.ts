@@ -12,13 +12,13 @@ describe("an excerpt", () => {
     [4, 2, ["two", "three", "four", "five", "six"]],
     [1, 1, ["one", "two", "three"]],
     [6, 4, ["four", "five", "six"]],
-  ])("of line %i begins at %i", (line, first, lines) => {
+  ])("around line %i begins at line %i", (line, first, lines) => {
     expect(excerptOf(FILE, line)).toEqual({ first, lines });
   });
-  it.each([0, 7, -1, 1e9])("of line %i, which the file does not have, is absent", (line) => {
+  it.each([0, 7, -1, 1e9])("is undefined for line %i, which the file does not have", (line) => {
     expect(excerptOf(FILE, line)).toBeUndefined();
   });
-  it("reads files of Windows and cuts what is too long", () => {
+  it("handles CRLF line endings and truncates long lines", () => {
     expect(excerptOf(`a\r\n${"x".repeat(5_000)}`, 1)?.lines).toEqual(["a", `${"x".repeat(300)} …`]);
   });
 });
@@ -43,7 +43,7 @@ describe("secrets around an issue are masked", () => {
     `parameters:\n  extensions:\n    token:\n      - ${SECRET}`,
     `cert: -----BEGIN A----- -----END A----- -----BEGIN B-----\n${SECRET}`,
     `cert: |\n  -----BEGIN PRIVATE KEY-----\n  ${SECRET}\n  -----END PRIVATE KEY-----`,
-  ])("%s", (text) => {
+  ])("in the text %s", (text) => {
     for (const around of [text, `a: 1\nb: 2\n${text}`, `${text}\nc: 3`])
       for (let line = 1; line <= around.split("\n").length; line++)
         expect(JSON.stringify(excerptOf(around, line))).not.toContain(SECRET);
@@ -54,17 +54,17 @@ describe("secrets around an issue are masked", () => {
     "headers: {x-team: ${env:TEAM}}",
     "token_file: /etc/x",
     "prioritty: 5",
-  ])("but not %s", (line) => {
+  ])("but the harmless line %s is not", (line) => {
     expect(excerptOf(line, 1)?.lines).toEqual([line]);
   });
-  it("and what follows them is shown again", () => {
+  it("and the lines after a secret stay visible", () => {
     expect(excerptOf("a:\n  token: x\n  prioritty: 5", 3)?.lines).toEqual([
       "a:",
       "  token: [masked]",
       "  prioritty: 5",
     ]);
   });
-  it("and so is what follows a long PEM on one line", () => {
+  it("and the line after a long single-line PEM stays visible", () => {
     const pem = `ca: "-----BEGIN CERTIFICATE-----${"A".repeat(3_000)}-----END CERTIFICATE-----"`;
     expect(readableLines(`${pem}\ninsecure: true`)).toEqual(["ca: [masked]", "insecure: true"]);
   });

@@ -2,15 +2,17 @@
 import type { Flows } from "../secrets/place.ts";
 import { maskEveryValue, maskYaml } from "../secrets/yaml.ts";
 
-/** `first`: number of the first line, from 1. */
+/** `first` is the 1-based number of the first line. */
 export type Excerpt = { first: number; lines: string[] };
 
-/** Lines before and after. */
+/** Lines of context before and after the issue's line. */
 const AROUND = 2;
 const MAX_LINE = 300;
 /** The rest of a longer line is not shown. */
 export const MAX_READ = 2_000;
-/** Far more is searched than shown, because half of a secret may not be recognized. */
+/**
+ * Characters per line that are searched for secrets. Far more than is shown, because a truncated secret may be missed.
+ */
 const MAX_SEARCHED = 64 * 1024;
 
 /** `lines` must come from `readableLines`. Undefined if the line does not exist. */

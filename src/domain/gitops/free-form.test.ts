@@ -14,7 +14,7 @@ const validate = (files: Record<string, string>): Verdict =>
 const object = (kind: string, spec: string): string =>
   `apiVersion: myriarch.dev/v1alpha1\nkind: ${kind}\nmetadata: {name: x}\nspec: ${spec}\n`;
 
-/** Keys that a strict place, JavaScript or a YAML reader could trip over. */
+/** Keys that a strict schema, JavaScript or a YAML parser could mishandle. */
 const ANY = `{__proto__: 1, constructor: 2, toString: 3, "a b": 4, "x.y/z": 5, "": 6, 22: 7, true: 8, "=": 9, blueprnt: {nested: [1]}}`;
 const AREAS: [area: string, kind: string, spec: (map: string) => string][] = [
   ["Blueprint.spec.config", "Blueprint", (map) => `{config: ${map}}`],
@@ -32,7 +32,7 @@ const AREAS: [area: string, kind: string, spec: (map: string) => string][] = [
 describe("any key is accepted and kept [G25]", () => {
   test.each(AREAS)("in %s", (_, kind, spec) => {
     const { issues, objects } = validate({ "x.yaml": object(kind, spec(ANY)) });
-    // a parameter needs a declaration: that is judged across objects, the object itself is accepted
+    // Undeclared parameters are reported by the cross-object checks. The object's own shape is valid.
     const shape = issues.filter(({ code }) => ["unknown_field", "missing_field", "invalid_value"].includes(code));
     expect(shape).toEqual([]);
     const kept = JSON.stringify(objects[0]?.spec);
@@ -41,7 +41,7 @@ describe("any key is accepted and kept [G25]", () => {
     for (const member of ['"=22":7', '"=true":8', '"==":9', '"blueprnt":{"nested":[1]}'])
       expect(kept).toContain(member);
   });
-  test.each(AREAS)("but %s is a map", (_, kind, spec) => {
+  test.each(AREAS)("but %s must be a map", (_, kind, spec) => {
     for (const value of ["[]", "text", "1"]) {
       const { issues } = validate({ "x.yaml": object(kind, spec(value)) });
       expect(issues.map(({ code }) => code)).toContain("invalid_value");
@@ -49,7 +49,7 @@ describe("any key is accepted and kept [G25]", () => {
   });
 });
 
-describe("outside free-form areas the same key is unknown [G25]", () => {
+describe("outside free-form areas, an unknown key is rejected [G25]", () => {
   const STRICT: [place: string, kind: string, spec: string][] = [
     ["a fragment", "Blueprint", "{fragments: [{name: a, config: {}, blueprnt: 1}]}"],
     ["a parameter's declaration", "Blueprint", "{parameters: {a: {type: string, blueprnt: 1}}}"],

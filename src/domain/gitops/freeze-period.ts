@@ -3,7 +3,7 @@ import { DateTime } from "luxon";
 
 export type FreezePeriod = { start: string; end: string; timezone: string };
 
-/** An `end` without a time includes that whole day. A time that exists twice counts so that the period is longer. */
+/** An `end` without a time includes that whole day. A time that DST makes ambiguous resolves to the longer period. */
 export function periodInstants({ start, end, timezone }: FreezePeriod): { startsMs: number; endsMs: number } {
   const last = DateTime.fromISO(end, { zone: timezone });
   const after = end.includes("T") ? last : last.plus({ days: 1 }).startOf("day");

@@ -5,11 +5,11 @@ export const isMissingBranch = (said: string): boolean => MISSING_BRANCH.test(sa
 
 const BAD_CREDENTIAL =
   /authentication failed|could not read (?:username|password)|returned error: 40[13]|invalid username or (?:password|token)/i;
-/** GitHub hides a repository from a token without access. */
+/** Includes "repository not found", which is GitHub's response to a token without access. */
 export const isAccessDenied = (said: string): boolean =>
   BAD_CREDENTIAL.test(said) || /repository .*not found/i.test(said);
 
-/** The first that fits counts: the more special before the more general. */
+/** The first match wins, so specific patterns come before general ones. */
 const ADVICE: readonly [RegExp, string][] = [
   [
     /remote host identification has changed|host key for .* has changed/i,

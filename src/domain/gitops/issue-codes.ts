@@ -161,7 +161,7 @@ export type IssueCode = keyof typeof ISSUE_CODES;
 
 export const isAdvisory = (code: IssueCode): boolean => "advisory" in ISSUE_CODES[code];
 
-/** One thing that is wrong, with its place. Lines and columns count from 1. */
+/** A validation error or warning with its location. Lines and columns are 1-based. */
 export type Issue = {
   code: IssueCode;
   severity: "error" | "warning";
@@ -170,11 +170,11 @@ export type Issue = {
   file: string;
   line: number;
   column: number;
-  /** Where in the object: `spec.version.target`; empty when the whole file is meant. */
+  /** The field path, such as `spec.version.target`. Empty if the issue concerns the whole file. */
   path: string;
   message: string;
   hint?: string;
-  /** Set if it violates a rule for teams. An error then withholds only this owner's changes. */
+  /** Set if the issue violates an ownership rule. An error then withholds only this team's changes. */
   team?: string;
   /** This warning does not fail `--strict`, although others with its code do. */
   advisory?: true;

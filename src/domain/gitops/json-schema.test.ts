@@ -13,7 +13,7 @@ import { isPlainMap, type Plain, type PlainMap } from "./parse/plain-json.ts";
 import { checkSchema } from "./parse/schema-issues.ts";
 
 const schemas = jsonSchemas();
-// formats are for editors; the patterns beside them are what counts
+// Formats are only hints for editors. The patterns next to them do the validation.
 const ajv = new Ajv({ allErrors: true, strictTypes: false, validateFormats: false });
 ajv.addVocabulary(["markdownDescription"]);
 const judges = new Map(Object.entries(schemas).map(([name, schema]) => [name, ajv.compile(schema)]));
@@ -35,7 +35,7 @@ const objects = examples.filter(({ data }) => data["kind"] !== undefined);
 const samples = examples.filter(({ path }) => path.includes("/samples/agents/"));
 
 const kindOf = (data: PlainMap): Kind | undefined => KINDS.find((kind) => kind === data["kind"]);
-/** What strict validation says of one object by itself. */
+/** Whether strict validation accepts the object, without cross-object checks. */
 function accepts(data: PlainMap): boolean {
   const kind = kindOf(data);
   const { apiVersion, metadata: meta = null, spec = null, ...more } = data;
@@ -59,7 +59,7 @@ describe("the schemas accept", () => {
   test.each(samples)("the sample of $path", ({ data }) => {
     expect(allows(SAMPLE_SCHEMA, data)).toBe(true);
   });
-  test("examples of every kind are among them", () => {
+  test("examples of every kind, and several samples", () => {
     expect(new Set(objects.map(({ data }) => data["kind"]))).toEqual(new Set(KINDS));
     expect(samples.length).toBeGreaterThan(3);
   });
@@ -73,7 +73,7 @@ const window = (more: string): string =>
     `{maintenanceWindows: [{days: [mon], start: "22:00", end: "04:00", timezone: UTC, ${more}}]}`,
   );
 
-describe("the schemas refuse what validation refuses for its shape", () => {
+describe("both the JSON Schema and validation reject a malformed object", () => {
   test.each([
     ["an unknown field of a spec", object("Fleet", "{selector: {}, blueprint: base, blueprnt: base}")],
     [
@@ -123,7 +123,7 @@ describe("the schemas refuse what validation refuses for its shape", () => {
     ],
     ["the section of another type", object("Executor", "{type: updater, webhook: {url: 'https://x/', secretEnv: A}}")],
     ["an entry without host", object("Inventory", "{entries: [{labels: {}}]}")],
-  ])("%s", (_, text) => {
+  ])("with %s", (_, text) => {
     const data = parse(text, { uniqueKeys: false }) as PlainMap;
     expect(accepts(data)).toBe(false);
     expect(allows(COMBINED_SCHEMA, data)).toBe(false);
@@ -167,8 +167,8 @@ const NEAR: Plain[] = [
   null,
 ];
 
-describe("nothing that validation accepts is refused", () => {
-  /** Values that are near to right ones. */
+describe("the schemas accept everything that validation accepts", () => {
+  /** Valid and almost valid values. */
   const values = fc.oneof(
     fc.constantFrom(...NEAR),
     fc.constant<Plain>([]),
@@ -198,7 +198,7 @@ describe("nothing that validation accepts is refused", () => {
     { minLength: 1, maxLength: 3 },
   );
 
-  test("whatever is changed in an object of the examples (2000 times)", () => {
+  test("for 2000 random edits of the example objects", () => {
     let accepted = 0;
     fc.assert(
       fc.property(fc.constantFrom(...objects), edits, ({ data }, changes) => {
@@ -213,7 +213,7 @@ describe("nothing that validation accepts is refused", () => {
     );
     expect(accepted).toBeGreaterThan(100);
   }, 120_000);
-  test("samples too", () => {
+  test("for random edits of the sample agents", () => {
     fc.assert(
       fc.property(fc.constantFrom(...samples), edits, ({ data }, changes) => {
         const changed = changes.reduce(apply, structuredClone(data));
@@ -224,7 +224,7 @@ describe("nothing that validation accepts is refused", () => {
   });
 
   function apply(data: PlainMap, { pick, value: given, how, key }: Edit): PlainMap {
-    // what is drawn is used again: it must not be what a later edit changes
+    // Generated values are reused, so later edits must mutate only a copy.
     const value = structuredClone(given);
     const places = placesOf(data);
     const place = places[pick % places.length];
@@ -265,7 +265,7 @@ describe("for editors", () => {
   test.each(Object.keys(schemas))("every field of %s has a description", (name) => {
     expect(undescribed(schemas[name] as Schema, "")).toEqual([]);
   });
-  test("one file per kind, one for samples, one for tests, one for all, each of draft-07", () => {
+  test("there is a draft-07 schema for each kind, for samples, for tests and for any object", () => {
     expect(Object.keys(schemas)).toEqual([
       "blueprint.schema.json",
       "fleet.schema.json",

@@ -39,7 +39,7 @@ function plainSchema(schema: z.ZodType): JsonSchema {
   return forReaders(rest) as JsonSchema;
 }
 
-/** Editors show `description` as plain text, and text with marks only when it is called `markdownDescription`. */
+/** Editors show `description` as plain text, and render Markdown only from `markdownDescription`. */
 function forReaders(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(forReaders);
   if (typeof schema !== "object" || schema === null) return schema;
@@ -48,7 +48,7 @@ function forReaders(schema: unknown): unknown {
 
 function keywordForReaders(keyword: string, value: unknown): [string, unknown][] {
   if (DATA.has(keyword)) return [[keyword, value]];
-  // names of fields, which may be called like a keyword
+  // The keys of `properties` are field names, even if they look like keywords.
   if (keyword === "properties") {
     return [[keyword, Object.fromEntries(Object.entries(value as object).map(([name, it]) => [name, forReaders(it)]))]];
   }

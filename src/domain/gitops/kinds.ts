@@ -11,7 +11,6 @@ import type { PlainMap } from "./parse/plain-json.ts";
 export const KINDS = ["Blueprint", "Fleet", "RolloutPolicy", "Executor", "Inventory"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** One schema per kind; the compiler lists what is missing. */
 export const SPECS = {
   Blueprint: blueprintSpec,
   Fleet: fleetSpec,
@@ -50,20 +49,25 @@ type Accepted<K extends Kind> = {
   spec: SpecOf<K>;
   /** Path in the repository and line (from 1) where the object begins. */
   source: { file: string; line: number };
-  /** Of a blueprint: which empty values are bare keys (`bareKeysOf`). Absent in snapshots that release 0.1.0 stored. */
+  /**
+   * Blueprints only: the empty values that are bare keys (`bareKeysOf`). Absent in snapshots that release 0.1.0 stored.
+   */
   bareKeys?: PlainMap[];
-  /** The server sets the rest if teams are configured. Of a fleet, and of an inventory that applies to one team only. */
+  /**
+   * The team of a fleet, or of an inventory that applies to only one team. The server sets this field and the following
+   * ones if teams are configured.
+   */
   team?: string;
-  /** Of a fleet. */
+  /** Fleets only. */
   claims?: Claim[];
-  /** Of a fleet: where its exporters may send data. */
+  /** Fleets only: where the exporters may send data. */
   destinations?: readonly string[];
-  /** Of an inventory: for each entry, its rank among the claims. */
+  /** Inventories only: each entry's rank among the claims. */
   entryRanks?: number[];
 };
 /** Hosts that a fleet selects, and since when its team has selected them. The lowest rank is the oldest. */
 export type Claim = { rank: number; conditions: NonNullable<Selector["matchExpressions"]> };
-/** An accepted object: defaults are filled in; durations, shares and versions are still the text of the repository. */
+/** A valid object with its defaults filled in. Durations, shares and versions are still unparsed text. */
 export type GitObject = { [K in Kind]: Accepted<K> }[Kind];
 export type ObjectOf<K extends Kind> = Extract<GitObject, { kind: K }>;
 

@@ -1,4 +1,4 @@
-/** Collects what the objects or files of a repository say about its secrets. */
+/** Collects a repository's secret values, and the parameters that flow into secret settings, for masking. */
 import { certainSecretsOf, isDistinctive, secretAttributesOf, valuesOf, type Value } from "../secrets/detect.ts";
 import { flowsOf } from "../secrets/flows.ts";
 import type { Known } from "../secrets/mask.ts";
@@ -35,7 +35,7 @@ function finderOf(values: readonly Value[]): (text: string) => Range[] {
 
 export const readsParameters = (text: string): boolean => /\bparameters[.[]/.test(text);
 
-/** For a revision that may be invalid, and so may lack objects. */
+/** Reads the raw files instead of the objects, because an invalid revision may lack objects. */
 export const flowsOfFiles = (files: readonly { bytes?: Uint8Array | undefined }[]): Flows =>
   flowsOf(
     files.flatMap(({ bytes }) => {

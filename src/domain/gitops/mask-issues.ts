@@ -26,7 +26,7 @@ const spellingsOf = (secret: string): string[] => [
   /\{[{%].{0,27}/.exec(secret)?.[0] ?? "",
 ];
 
-/** Possible secrets stay, because a message is prose: "token expected" has none. */
+/** Masks only certain secrets, not possible ones, because a message is prose: "token expected" contains no secret. */
 export function maskIssue(issue: Issue, find: (text: string) => Range[] = () => []): Issue {
   const mask = (text: string): string => replaceRanges(text, [...findInText(text).filter(isCertain), ...find(text)]);
   return { ...issue, message: mask(issue.message), ...(issue.hint !== undefined && { hint: mask(issue.hint) }) };

@@ -26,6 +26,6 @@ it.each([
     { token: 1234, secret: null, password: "" },
     { token: "[masked]", secret: null, password: "" },
   ],
-])("of %j shows %j", (spec, shown) => {
+])("maskSpec shows %j as %j (undefined means unchanged)", (spec, shown) => {
   expect(maskSpec(spec)).toEqual(shown ?? spec);
 });

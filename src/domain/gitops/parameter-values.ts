@@ -3,7 +3,10 @@ import { RE2JS, RE2JSSyntaxException } from "re2js";
 import type { Parameter } from "./kinds/blueprint.ts";
 import { canonicalJson, isPlainMap, samePlain } from "./parse/plain-json.ts";
 
-/** What is wrong with `value`, or undefined. A pattern may match anywhere; linear time whatever it is. */
+/**
+ * Returns an error message, or undefined if `value` is valid. Patterns are unanchored, and RE2 runs them in linear
+ * time.
+ */
 export function validateParameter(declared: Parameter, value: unknown): string | undefined {
   if (!TYPES[declared.type](value)) return `must be of type ${declared.type}, not ${typeName(value)}`;
   if (declared.enum !== undefined && !declared.enum.some((member) => samePlain(member, value))) {
@@ -22,7 +25,7 @@ export function validateParameter(declared: Parameter, value: unknown): string |
   return undefined;
 }
 
-/** What is wrong with a declaration itself: path below it and message. */
+/** Validates the declaration itself. Paths are relative to the declaration. */
 export function validateDeclaration(declared: Parameter): { path: string[]; message: string }[] {
   const found: { path: string[]; message: string }[] = [];
   if (declared.pattern !== undefined) {
@@ -59,7 +62,7 @@ export const typeName = (value: unknown): string => {
 
 const compiled = new Map<string, RE2JS>();
 
-/** Patterns are few and asked for each agent: compiled once. Throws on one that validation has refused. */
+/** Caches compiled patterns, because the same few are evaluated for every agent. Throws on an invalid pattern. */
 function patternOf(pattern: string): RE2JS {
   const known = compiled.get(pattern) ?? RE2JS.compile(pattern);
   if (compiled.size > 1_000) compiled.clear();

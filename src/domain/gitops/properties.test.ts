@@ -32,7 +32,7 @@ const labels = fc.dictionary(
 const given = (members: Record<string, unknown>): PlainMap =>
   Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as PlainMap;
 
-/** Text that YAML and Liquid readers could take for something else. */
+/** Strings that a YAML parser or Liquid could misinterpret. */
 const awkward = fc.constantFrom(
   "yes",
   "NO",
@@ -269,7 +269,7 @@ const layout: fc.Arbitrary<Layout> = fc.record({
   reverse: fc.boolean(),
 });
 
-/** Deterministic disorder: sorted by a hash of seed and text. */
+/** A deterministic shuffle: sorts by a hash of the seed and each item's text. */
 const shuffled = <T>(items: readonly T[], seed: number, textOf: (item: T) => string): T[] => {
   const rank = (item: T): string =>
     createHash("sha256")
@@ -379,7 +379,7 @@ const corruption: fc.Arbitrary<Corruption> = fc.record({
   bytes: fc.oneof(
     nasty.map(utf8),
     fc.string({ unit: "binary", minLength: 1, maxLength: 1 }).map(utf8),
-    // half a surrogate pair as some editors write it, and bytes that are no text
+    // An unpaired surrogate as some editors write it, and other invalid UTF-8.
     fc.constantFrom(
       Uint8Array.of(0xed, 0xa0, 0x80),
       Uint8Array.of(0xff),
@@ -404,7 +404,7 @@ function corrupt(files: readonly RepositoryFile[], { file, at, do: what, bytes }
   });
 }
 
-/** Every issue stands within its file. */
+/** Asserts that every issue's line and column lie within its file. */
 function expectPlaces({ issues }: Verdict, files: readonly RepositoryFile[]): void {
   for (const issue of issues) {
     const bytes = files.find(({ path }) => path === issue.file)?.bytes;
@@ -416,7 +416,7 @@ function expectPlaces({ issues }: Verdict, files: readonly RepositoryFile[]): vo
   }
 }
 
-/** Documents of object files that hold something, as the YAML library alone counts them. */
+/** Counts the non-empty documents in object files, using only the YAML library. */
 const countDocuments = (files: readonly RepositoryFile[]): number =>
   files
     .filter(({ path }) => isObjectFile(path))
@@ -425,7 +425,7 @@ const countDocuments = (files: readonly RepositoryFile[]): number =>
     ])
     .filter((document) => "toJS" in document && document.toJS({ maxAliasCount: -1 }) !== null).length;
 
-/** Of computing, so that a busy machine fails nothing. */
+/** A limit on CPU time rather than wall time, so that a busy machine does not fail the test. */
 const MOST_CPU_US = 5_000_000;
 
 describe("any corruption of one character of a valid repository", () => {

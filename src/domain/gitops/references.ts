@@ -1,4 +1,4 @@
-/** Which objects of a snapshot name which others. */
+/** References between the objects of a snapshot. */
 import type { GitObject, Kind } from "./kinds.ts";
 import { findObject, type Objects } from "./snapshot.ts";
 import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
@@ -6,14 +6,14 @@ import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
 type Name = { kind: Kind; name: string };
 type Reference = Name & { path: string[] };
 
-/** Objects that `object` names and that exist; built-in ones are none. */
+/** The objects that `object` refers to. Missing and built-in objects are omitted. */
 export const usesOf = (snapshot: Objects, object: GitObject): GitObject[] =>
   referencesOf(object).flatMap(({ kind, name }) => findObject(snapshot, kind, name) ?? []);
 
 export const usersOf = (snapshot: Objects, { kind, name }: Name): GitObject[] =>
   snapshot.objects.filter((object) => referencesOf(object).some((it) => it.kind === kind && it.name === name));
 
-/** These fleets with their blueprints, policies and executors. */
+/** The fleets within `limit`, with their blueprints, policies and executors. */
 export function objectsOfFleets(snapshot: Objects, limit: FleetLimit): GitObject[] {
   const found = new Set(snapshot.objects.filter(({ kind, name }) => kind === "Fleet" && isWithin(limit, name)));
   for (const object of found) for (const used of usesOf(snapshot, object)) if (used.kind !== "Fleet") found.add(used);

@@ -3,11 +3,14 @@
  * a program, and no password in a URL. Harmless names such as `lb-auto-voc` must pass.
  */
 
-/** What is wrong with a branch name, or undefined: the rules of `git check-ref-format`, and no leading dash. */
+/**
+ * Returns an error message, or undefined if valid. Applies the rules of `git check-ref-format` and forbids a leading
+ * dash.
+ */
 export function validateBranch(branch: string): string | undefined {
   if (branch === "") return "must not be empty";
   if (branch.startsWith("-")) return "must not begin with -";
-  // oxlint-disable-next-line no-control-regex -- git refuses controls
+  // oxlint-disable-next-line no-control-regex -- git rejects control characters
   if (/[\u0000-\u0020\u007f~^:?*[\\]/.test(branch))
     return "must not contain spaces, control characters or any of ~^:?*[\\";
   if (branch.includes("..") || branch.includes("@{") || branch.includes("//")) return "must not contain .. or @{ or //";
@@ -22,7 +25,7 @@ export function validateBranch(branch: string): string | undefined {
 export function validateRevision(revision: string): string | undefined {
   if (revision === "") return "must not be empty";
   if (revision.startsWith("-")) return "must not begin with -";
-  // oxlint-disable-next-line no-control-regex -- git's answer would be read wrongly
+  // oxlint-disable-next-line no-control-regex -- control characters would break the parsing of git's output
   if (/[\u0000-\u001f\u007f]/.test(revision)) return "must not contain control characters";
   return revision.length > 200 ? "must not be longer than 200 characters" : undefined;
 }
@@ -30,7 +33,7 @@ export function validateRevision(revision: string): string | undefined {
 const SCHEMES = new Set(["https:", "http:", "ssh:", "git:", "file:"]);
 const SCP_LIKE = /^(?:[A-Za-z0-9_.-]+@)?[A-Za-z0-9][A-Za-z0-9.-]*:(?!\/\/)[^-].*$/;
 
-/** What is wrong with a repository's URL, or undefined. */
+/** Returns an error message, or undefined if the repository URL is valid. */
 export function validateGitUrl(url: string): string | undefined {
   if (url === "") return "must not be empty";
   if (url.startsWith("-")) return "must not begin with -";
@@ -50,7 +53,7 @@ export function validateGitUrl(url: string): string | undefined {
   return undefined;
 }
 
-/** What is wrong with `gitops.path`, or undefined. Empty is the root of the repository. */
+/** Returns an error message, or undefined if `gitops.path` is valid. An empty path means the repository's root. */
 export function validateGitPath(path: string): string | undefined {
   if (path === "") return undefined;
   if (path.startsWith("/") || path.endsWith("/")) return "must be relative, without / at either end";

@@ -6,13 +6,13 @@ import { compareText } from "./parse/plain-json.ts";
 
 /** One entry at or below `gitops.path`; `path` is relative to it. `mode` is Git's: 100644, 100755, 120000, 160000. */
 export type RepositoryEntry = { path: string; mode: string; size: number };
-/** With its content where it is read, and with the id of its blob where Git knows one: equal ids are equal bytes. */
+/** `bytes` is set only for files that are read. `oid` is the Git blob ID, if known: equal IDs mean equal content. */
 export type RepositoryFile = RepositoryEntry & { bytes?: Uint8Array; oid?: string };
 export type Limits = {
   maxFiles: number;
   maxYamlBytes: number;
   maxFileBytes: number;
-  /** `gitops.path`, put before the path of each issue so that it can be found in the repository. */
+  /** `gitops.path`. It is prepended to each issue's file, so that the path is relative to the repository's root. */
   base: string;
 };
 export const DEFAULT_LIMITS: Limits = {
@@ -29,7 +29,7 @@ export type Selection = { objects: string[]; samples: string[]; skipped: string[
 export const isIgnoreFile = ({ path, mode, size }: RepositoryEntry): boolean =>
   path === IGNORE_FILE && REGULAR.has(mode) && size <= MAX_IGNORE_BYTES;
 
-/** The files to read, sorted. When a limit of the whole repository is passed there are none. */
+/** Returns the files to read, sorted. Selects none if the repository exceeds its limit on file count or total size. */
 export function selectFiles(files: readonly RepositoryFile[], limits: Limits): Selection {
   const ignores = readIgnoreFile(files, limits);
   if (typeof ignores !== "function") return { objects: [], samples: [], skipped: [], issues: [ignores] };
@@ -37,7 +37,7 @@ export function selectFiles(files: readonly RepositoryFile[], limits: Limits): S
     path === IGNORE_FILE || !ignores(mode === "160000" ? `${path}/` : path);
   const relevant = files.filter(({ path, mode }) => !REGULAR.has(mode) || MAY_CONTAIN_OBJECTS.test(nameOf(path)));
   const kept = new Set(relevant.filter(isKept));
-  // An ignored file that its name skips anyway is skipped on purpose.
+  // A file that is both ignored and not named like an object file is skipped on purpose, so it is not searched.
   const skipped = relevant.filter((file) =>
     kept.has(file) ? !isObjectFile(file.path) && !isSampleFile(file.path) : isObjectFile(file.path),
   );
@@ -126,7 +126,7 @@ const isYamlName = (name: string | undefined): boolean => name !== undefined && 
 export const withBase = ({ base }: Limits, path: string): string =>
   [base, path].filter((part) => part !== "").join("/");
 
-/** An issue of a whole file. */
+/** An issue that concerns a whole file. */
 export const fileIssue = (code: IssueCode, file: string, message: string): Issue => ({
   code,
   severity: ISSUE_CODES[code].severity,
@@ -137,6 +137,6 @@ export const fileIssue = (code: IssueCode, file: string, message: string): Issue
   message,
 });
 
-/** Ends a sentence that says there are no files to read. */
+/** A suffix for the "no files to read" message, if there are object files and all are ignored. */
 export const besidesIgnored = (entries: readonly RepositoryEntry[]): string =>
   entries.some(({ path }) => isObjectFile(path)) ? `, except those that ${IGNORE_FILE} lists` : "";

@@ -10,7 +10,10 @@ export type Revision = Objects & {
   located: readonly Located[];
   byKind: ReadonlyMap<string, readonly Located[]>;
   byName: ReadonlyMap<string, Located>;
-  /** `<kind>/<name>` of everything that is declared, also by objects that are invalid: no issue twice. */
+  /**
+   * `<kind>/<name>` of every declared object. Invalid objects are included, so references to them cause no second
+   * issue.
+   */
   declared: ReadonlySet<string>;
 };
 export type LocatedOf<K extends Kind> = Source & { object: ObjectOf<K> };
@@ -39,10 +42,9 @@ export const locatedOf = <K extends Kind>(revision: Revision, kind: K): LocatedO
 export const locate = (revision: Revision, kind: Kind, name: string): Located | undefined =>
   revision.byName.get(`${kind}/${name}`);
 
-/** An issue of `path` in a located object. */
 export const report = (source: Source, finding: Finding): Issue => issueAt(source, finding);
 
-/** "Did you mean", among the names of one kind. */
+/** A "did you mean" hint from the declared names of this kind. */
 export function hintFor(revision: Revision, kind: Kind, name: string): { hint?: string } {
   const prefix = `${kind}/`;
   const known = [...revision.declared].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));

@@ -22,8 +22,8 @@ import { templateHint } from "./checks/template-hints.ts";
 import { policyOf } from "./snapshot.ts";
 
 /**
- * Renders every fleet for every sample that it matches; `known` are issues that need no second report. What is wrong at
- * one place is one issue, with the first fleet and sample that it happens to.
+ * Reports each problem once, with the first fleet and sample that show it. Positions that already have an issue in
+ * `known` are skipped.
  */
 export function checkSamples(
   revision: Revision,
@@ -57,7 +57,9 @@ export function checkSamples(
   return [...issues.values(), ...findTies(revision, identified)];
 }
 
-/** A shared base defines components for some of its heirs, so one is unused only if no rendering uses it. */
+/**
+ * A base blueprint may define a component for only some of its children, so it is unused only if no rendering uses it.
+ */
 type Usage = { used: Set<string>; /** Components, by the key of their issue. */ unused: Map<string, string> };
 type Problem = ComponentProblem & { component?: string };
 
@@ -98,7 +100,7 @@ function problemsOf(
   const desired = desiredVersion(fleet);
   const version = desired?.version ?? sample.agent.version;
   const outcome = renderText(revision, fleet, sample.agent, version, identity);
-  // a chain that does not hold has its own issue
+  // A broken `extends` chain is reported elsewhere.
   if ("problems" in outcome) return outcome.problems.filter(({ code }) => code !== "unknown_reference");
   const blueprints = recipeOf(revision, fleet.spec.blueprint)?.blueprints ?? [];
   const { components } = outcome;
@@ -168,7 +170,7 @@ function findTies(revision: Revision, identified: readonly { sample: Sample; ide
     const [first, ...rest] = order.filter(({ object }) => matches(object.spec.selector, identity.labels));
     for (const other of rest) {
       if (first === undefined || other.object.spec.priority !== first.object.spec.priority) continue;
-      // the same object twice has its own issue
+      // Duplicate objects are reported elsewhere.
       if (other.object.name === first.object.name) continue;
       const key = `${first.object.name} ${other.object.name}`;
       const message =

@@ -4,7 +4,7 @@ export type Share = { count: number } | { percent: number };
 const PERCENT = /^(\d{1,3}(?:\.\d{1,3})?)%$/;
 const COUNT = /^\d{1,7}$/;
 
-/** The share that `value` says, or undefined. Counts are whole and not negative; percentages lie in 0 to 100. */
+/** Parses a non-negative integer or a percentage from 0 to 100. Undefined for anything else. */
 export function parseShare(value: string | number): Share | undefined {
   if (typeof value === "number") return Number.isSafeInteger(value) && value >= 0 ? { count: value } : undefined;
   if (COUNT.test(value)) return { count: Number(value) };
@@ -12,7 +12,7 @@ export function parseShare(value: string | number): Share | undefined {
   return percent >= 0 && percent <= 100 ? { percent } : undefined;
 }
 
-/** The share of a value that validation has accepted. Throws on any other: that is a defect of ours. */
+/** Parses a value that validation has accepted. Any other value is a bug in the caller, and throws. */
 export function shareOf(value: string | number): Share {
   const share = parseShare(value);
   if (share === undefined) throw new TypeError(`not a count or share: ${value}`);
@@ -31,5 +31,5 @@ export function allowDown(share: Share, total: number): number {
   return "count" in share ? share.count : Math.floor(exactPercent(share.percent, total));
 }
 
-/** Percent have at most three decimals, so thousandths keep `7% of 100` at 7 and not at 7.000000000000001. */
+/** Computes in thousandths of a percent, the finest allowed, so that 7% of 100 is 7 and not 7.000000000000001. */
 const exactPercent = (percent: number, total: number): number => (Math.round(percent * 1000) * total) / 100_000;

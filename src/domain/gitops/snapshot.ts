@@ -17,8 +17,8 @@ export const fleets = (snapshot: Objects): Fleet[] => objectsOf(snapshot, "Fleet
 export const inventories = (snapshot: Objects): Inventory[] => objectsOf(snapshot, "Inventory");
 
 /**
- * The same objects, but each blueprint that one of `known` has too is that very object. What was compiled and rendered is
- * remembered by blueprint, so a commit that leaves it alone renders for no host again.
+ * Replaces each blueprint with an equal instance from `known`, if there is one. Compiled templates and renderings are
+ * cached by instance, so an unchanged blueprint is not rendered again after a commit.
  */
 export function shareBlueprints({ objects }: Objects, known: readonly Objects[]): Objects {
   const same = new Map(known.flatMap((one) => objectsOf(one, "Blueprint")).map((one) => [canonicalJson(one), one]));
@@ -26,18 +26,19 @@ export function shareBlueprints({ objects }: Objects, known: readonly Objects[])
 }
 
 /**
- * The objects to apply for a commit that is applied again, after a force-push. If release 0.1.0 stored it, it may be a
- * fleet's last known good state, and today's reading may render differently: catch-up would spread that without waves.
+ * Chooses the objects for a commit that is applied again after a force-push. Objects that release 0.1.0 stored are
+ * kept: they may be a fleet's last known good state, and if parsing them again changed the rendering, catch-up would
+ * spread that change without waves.
  */
 export function objectsToReapply(stored: GitObject[], validated: GitObject[]): GitObject[] {
   const isOld = stored.some(({ kind, bareKeys }) => kind === "Blueprint" && bareKeys === undefined);
-  // Other objects mean that gitops.path has changed.
+  // If the same commit yields different objects, gitops.path has changed.
   const namesOf = (objects: GitObject[]): string =>
     canonicalJson(objects.map(({ kind, name, source }) => [kind, name, source]));
   return isOld && namesOf(stored) === namesOf(validated) ? stored : validated;
 }
 
-/** The policy that holds when a fleet names none: one wave, 10% at once, pause at 10% failed. */
+/** The policy for a fleet that names none: one wave, 10% at a time, and a pause when more than 10% fail. */
 export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({});
 /** Names that need no object in the repository. */
 export const BUILT_IN = { policy: "default", executor: "updater" } as const;

@@ -4,7 +4,7 @@
  */
 export type SyncState = {
   state: "never" | "ok" | "error";
-  /** `invalid_revision` or `sync_failed`, with the state `error` only. */
+  /** `invalid_revision` or `sync_failed`. Null unless the state is `error`. */
   errorCode: string | null;
   errorMessage: string | null;
   /** The head at the last fetch. */
@@ -54,7 +54,7 @@ const BEFORE_STAYS = "; the previous snapshot stays applied";
 /** The same suffix in messages that release 0.1.0 stored. */
 const OLD_BEFORE_STAYS = "; the snapshot before stays in force";
 
-/** The error alone, for callers that name the applied revision themselves. */
+/** Strips the "previous snapshot stays applied" suffix, for callers that name the applied revision themselves. */
 export const withoutKept = (errorMessage: string): string =>
   errorMessage.replace(BEFORE_STAYS, "").replace(OLD_BEFORE_STAYS, "");
 const count = (errors: number | undefined): string =>

@@ -16,7 +16,7 @@ const object = (kind: string, name: string, spec: string): string =>
 const PIPELINES = "service: {pipelines: {metrics: {receivers: [otlp], exporters: [debug]}}}";
 const config = (more = ""): string => `{receivers: {otlp: {}}, exporters: {debug: {}}, ${more}${PIPELINES}}`;
 
-/** Good files and bad ones, whose issues stand in one file, in two, or in what is rendered of several. */
+/** Valid and invalid files. Some issues concern one file, some span two, and some appear only in a rendering. */
 const POOL = [
   file("blueprints/base.yaml", object("Blueprint", "base", `{config: ${config()}}`)),
   file("blueprints/twice.yaml", object("Blueprint", "base", `{config: ${config()}}`)),
@@ -49,7 +49,9 @@ const OPTIONS: ValidateOptions = {
   secrets: [],
 };
 
-/** As threads and a cache do it: in any order, some of it read long ago, every reading through a structured clone. */
+/**
+ * Validates as worker threads with a cache do: in any order, reusing results from `kept`, through a structured clone.
+ */
 function checkApart(files: readonly RepositoryFile[], order: readonly number[], kept: Map<string, ParsedFile>) {
   const plan = planReading(files, DEFAULT_LIMITS);
   const readings = new Map<string, ParsedFile>();
@@ -93,7 +95,7 @@ test("issues have the right locations behind merges and aliases", () => {
   expect(places).toEqual(["no_sample_agent 5:11", "unknown_reference 5:36"]);
 });
 
-test("a verdict tells the sample agents, as plain data", () => {
+test("a verdict includes the sample agents as plain data", () => {
   const { samples } = validateRevision(POOL, DEFAULT_LIMITS);
   expect(samples).toMatchObject([
     { name: "one", agent: { hostName: "one" }, file: "samples/agents/one.yaml", line: 1 },
@@ -112,7 +114,7 @@ test("keys with a special meaning in JavaScript survive transfer between threads
   expect(JSON.stringify(reading)).toBe(JSON.stringify(readFile(task)));
 });
 
-describe("the components of a collector", () => {
+describe("a collector's component list", () => {
   const list = (text: string) => {
     const parsed = parseComponentList(text);
     if (!parsed.ok) throw new Error(parsed.message);
@@ -138,7 +140,7 @@ providers:
     - scheme: env
 `;
 
-  test("are read as otelcol prints them, and as plain names", () => {
+  test("is parsed from otelcol's output and from plain names", () => {
     const printed = {
       receivers: ["otlp", "hostmetrics"],
       processors: [],
@@ -151,7 +153,7 @@ providers:
   });
 
   test.each(["", "[]", "a: 1", "receivers: otlp", "receivers: [{module: x}]", "receivers: [1]", "a: [", "- receivers"])(
-    "%j is no list, and the message says what is expected",
+    "%j is rejected with a message that names the expected format",
     (text) => {
       expect(parseComponentList(text)).toMatchObject({
         ok: false,
@@ -170,7 +172,7 @@ providers:
   const judged = (blueprint: string) =>
     withoutLint(validateRevision(repository(blueprint), DEFAULT_LIMITS, { components: list(PRINTED) }).issues);
 
-  test("that are not listed are reported once at their definition, with a suggestion", () => {
+  test("an unlisted component is reported once at its definition, with a suggestion", () => {
     const issues = judged("\n  extends: base\n  config:\n    receivers:\n      hostmetric/eu: {}");
     expect(issues).toMatchObject([
       {
@@ -183,7 +185,7 @@ providers:
     ]);
   });
 
-  test("in a fragment and behind a template are found too", () => {
+  test("unlisted components in a fragment or from a template are also reported", () => {
     const fragment = judged("\n  extends: base\n  fragments:\n    - name: f\n      config: {processors: {btch: {}}}");
     expect(fragment).toMatchObject([
       { code: "invalid_config", line: 8, path: "spec.fragments[0].config.processors.btch" },
@@ -194,7 +196,7 @@ providers:
     expect(templated).toMatchObject([{ code: "invalid_config", line: 8, path: "spec.config.extensions" }]);
   });
 
-  test("that are in the list, with and without suffix, are no issue; without a list nothing is checked", () => {
+  test("listed components pass with or without a name suffix, and nothing is checked without a list", () => {
     expect(judged("\n  extends: base\n  config: {receivers: {otlp/eu: {}}}")).toEqual([]);
     const odd = repository("\n  extends: base\n  config: {receivers: {odd: {}}}");
     expect(withoutLint(validateRevision(odd, DEFAULT_LIMITS).issues)).toEqual([]);

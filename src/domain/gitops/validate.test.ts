@@ -300,15 +300,15 @@ function chainOfNine(): Record<string, string> {
   return { "blueprints/chain.yaml": links.join("---\n") };
 }
 
-describe("each way to be wrong is reported with its code and place [G39]", () => {
-  test.each(CASES)("%s [G16][G17][G18][G20][G21][G24][G26][G27][G40]", (_, code, files, line = 4) => {
+describe("each kind of mistake is reported with its code and line [G39]", () => {
+  test.each(CASES)("reports %s [G16][G17][G18][G20][G21][G24][G26][G27][G40]", (_, code, files, line = 4) => {
     const { issues } = validate(files);
     const [issue] = issues.filter((it) => it.code === code);
     const places = Object.keys(files).map((file) => `${file}:${line}`);
     expect(places, JSON.stringify(issues)).toContain(`${issue?.file}:${issue?.line}`);
   });
 
-  test("one mistake is one issue: nothing else is reported for the errors of single objects", () => {
+  test("a mistake in a single object causes no follow-on errors with other codes", () => {
     const alone = CASES.filter(([, code]) =>
       [
         "unknown_reference",
@@ -327,7 +327,7 @@ describe("each way to be wrong is reported with its code and place [G39]", () =>
   });
 });
 
-test("a version with v is the same object as one without", () => {
+test("a leading v in a version does not change the parsed object", () => {
   const objects = (version: string) => {
     const text = object("Fleet", "x", `{selector: {}, blueprint: base, version: ${version}}`);
     const result = validateRevision(repo({ ...BASE, "fleets/x.yaml": text }), DEFAULT_LIMITS);
@@ -359,14 +359,14 @@ test("every issue of a revision is reported at once, sorted by file and line [G3
   ]);
 });
 
-test("a hint says what was probably meant [G24]", () => {
+test("a misspelled field or reference gets a hint with the closest name [G24]", () => {
   const { issues } = validate(fleet("{selector: {}, blueprnt: base}"));
   expect(issues.find(({ code }) => code === "unknown_field")?.hint).toMatch(/\bblueprint\b/);
   const misspelt = validate(fleet("{selector: {}, blueprint: bse}")).issues;
   expect(misspelt.find(({ code }) => code === "unknown_reference")?.hint).toMatch(/\bbase\b/);
 });
 
-describe("what YAML allows", () => {
+describe("valid YAML features", () => {
   const accepted: [string, string][] = [
     [
       "merge keys, explicit keys win",
@@ -376,7 +376,7 @@ describe("what YAML allows", () => {
     ["two merges, the first wins", "{<<: {priority: 5}, <<: {priority: 1, blueprint: base}, selector: {}}"],
     ["core-schema tags", `{selector: {}, blueprint: !!str base, priority: !!int "5"}`],
   ];
-  test.each(accepted)("%s [G27]", (_, spec) => {
+  test.each(accepted)("are accepted: %s [G27]", (_, spec) => {
     const verdict = validate(fleet(spec));
     expect(verdict.issues.filter(isBlocking)).toEqual([]);
     expect(verdict.objects.find(({ name }) => name === "x")?.spec).toMatchObject({ priority: 5, blueprint: "base" });
@@ -426,11 +426,11 @@ describe("which files are read", () => {
     "fleets/x.yaml.bak",
     "samples/x/y.yaml",
   ];
-  test.each(ignored)("%s is not [G14]", (path) => {
+  test.each(ignored)("%s is not read [G14]", (path) => {
     expect(said({ [path]: broken })).toEqual([]);
   });
   test.each(["x.yml", "fleets/eu/de/x.yaml", "other/samples/x.yaml", "samples/agents/x.yml"])(
-    "%s is [G12][G13]",
+    "%s is read [G12][G13]",
     (path) => {
       expect(said({ [path]: broken })).toEqual([`invalid_yaml ${path}:2`]);
     },
@@ -444,7 +444,7 @@ describe("which files are read", () => {
       expect(issues).toMatchObject([{ code: "not_regular_file", file: path, message }]);
     }
   });
-  test("limits of size and number are errors of their own [G32][G33]", () => {
+  test("each limit on file size, file count and total size has its own error code [G32][G33]", () => {
     expect(said({}, { maxFileBytes: 100 }).map((it) => it.split(" ")[0])).toContain("file_too_large");
     expect(said({}, { maxFiles: 2 })).toEqual(["too_many_files :1"]);
     expect(said({}, { maxYamlBytes: 100 })).toEqual(["repository_too_large :1"]);

@@ -35,14 +35,16 @@ export type Verdict = {
   /** The sample agents that could be read, in file order. */
   samples: Sample[];
 };
-/** Extra knowledge that the caller may have, as plain data. */
+/**
+ * Optional facts about the server and the collectors, which enable more checks. Plain data, so it can go to a thread.
+ */
 export type ValidateOptions = KnownBuilds & {
   /** The server's `executors.secrets`. If absent, secret names are not checked. */
   secrets?: SecretRules;
   /** The names in the server's `analysis.providers`. If absent, they are not checked. */
   providers?: readonly string[];
 };
-/** The first stage's work: what to read, and the issues of files that are not parsed. */
+/** The files for the first stage to parse, and the issues of files that will not be parsed. */
 export type ReadPlan = { tasks: PlannedTask[]; issues: Issue[] };
 export type PlannedTask = ReadTask & { oid: string | undefined };
 
@@ -85,7 +87,7 @@ export function planReading(files: readonly RepositoryFile[], limits: Limits): R
   return { tasks, issues: [...issues, ...unapplied] };
 }
 
-/** The second stage: the verdict on `readings`, one for each task of the plan and in its order. */
+/** The second stage: validates all files together. `readings` must have one entry per task, in the plan's order. */
 export function evaluateReadings(
   { tasks, issues }: ReadPlan,
   readings: readonly ParsedFile[],

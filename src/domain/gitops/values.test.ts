@@ -2,7 +2,7 @@ import { expect, test, describe } from "vitest";
 import { parseDuration } from "./duration.ts";
 import { allowDown, parseShare, takeUp } from "./share.ts";
 
-describe("durations are Go's, plus days", () => {
+describe("durations use Go's syntax, plus days", () => {
   test.each([
     ["0", 0],
     ["90s", 90_000],
@@ -28,7 +28,7 @@ describe("counts and shares", () => {
     ["0%", { percent: 0 }],
     ["100%", { percent: 100 }],
     ["12.5%", { percent: 12.5 }],
-  ])("%s is read", (value, share) => expect(parseShare(value)).toEqual(share));
+  ])("%s is parsed", (value, share) => expect(parseShare(value)).toEqual(share));
   test.each([-1, 1.5, "101%", "10 %", "%", "ten", "-5%", "", "1e2", "10%%"])("%s is refused", (value) =>
     expect(parseShare(value)).toBeUndefined(),
   );
@@ -43,7 +43,7 @@ describe("counts and shares", () => {
     [5, 3, 3, 5],
     [0, 3, 1, 0],
     ["10%", 0, 0, 0],
-  ])("%s of %d takes %d, allows %d failures", (value, total, takes, allows) => {
+  ])("%s of %d targets rounds up to %d targets, and down to %d allowed failures", (value, total, takes, allows) => {
     const share = parseShare(value);
     if (share === undefined) throw new Error("not a share");
     expect([takeUp(share, total), allowDown(share, total)]).toEqual([takes, allows]);
@@ -53,7 +53,7 @@ describe("counts and shares", () => {
     [3, [1, 2, 3]],
     [7, [1, 4, 7]],
     [10, [1, 5, 10]],
-  ])("10/50/100%% of %d is cumulative %j", (total, cumulative) => {
+  ])("waves of 10/50/100%% over %d targets have the cumulative sizes %j", (total, cumulative) => {
     const shares = ["10%", "50%", "100%"].map((text) => takeUp(parseShare(text) ?? { count: 0 }, total));
     expect(shares).toEqual(cumulative);
   });

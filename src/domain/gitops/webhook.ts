@@ -13,9 +13,9 @@ export type Proofs = {
 };
 /** A credential whose headers are valid. */
 export type Credential = {
-  /** Whether it is valid for these raw bytes. */
+  /** Whether the credential authenticates this raw request body. */
   covers: (body: Uint8Array) => boolean;
-  /** Set if the scheme signs a timestamp. It is the same only for a replay. */
+  /** Set if the scheme signs a timestamp. A repeated nonce means a replayed request. */
   nonce?: string;
 };
 type Check = { header: HeaderValues; secret: string; nowMs: number; proofs: Proofs };
@@ -36,7 +36,7 @@ function tokenOrSignature(check: Check): Credential | undefined {
   return tokens.length === 1 ? { covers: () => true } : undefined;
 }
 
-/** Bitbucket. GitHub sends SHA-1 in the same header, which does not count. */
+/** Bitbucket's signature. GitHub sends a SHA-1 signature in the same header, which is ignored. */
 const hubSignature = (check: Check): Credential | undefined =>
   bodySignature(only(check.header("x-hub-signature")), check);
 

@@ -1,6 +1,7 @@
 /**
- * Reads a configuration file the way a collector does (go-yaml, then confmap). The import's proof reads both the
- * original and the rendering with this, so it must not use the reader of GitOps files, which is what it checks.
+ * Reads a configuration file the way a collector does (go-yaml, then confmap). The import verifies its result by
+ * reading both the original and the rendering with this module. So it must stay independent of the GitOps parser, which
+ * is the code being verified.
  */
 import { isScalar } from "yaml";
 import { isMap } from "../agents/config-compare.ts";
@@ -39,11 +40,11 @@ export function requireService(data: unknown, label: string): Config {
   throw new ImportRefused(`${label} is not a collector configuration: it has no service section. ${MERGE_ADVICE}`);
 }
 
-/** A complete configuration. Throws ImportRefused. */
+/** Reads a configuration that must have a `service` section. Throws ImportRefused. */
 export const readCollectorFile = (text: string, label: string): Config =>
   requireService(readCollectorPart({ text, label }), label);
 
-/** A copy in which `change` gives each scalar's replacement. */
+/** Returns a deep copy with each scalar replaced by the result of `change`. */
 export function mapLeaves(value: unknown, change: (leaf: unknown, path: Path) => unknown, path: Path = []): unknown {
   if (Array.isArray(value)) return value.map((item, index) => mapLeaves(item, change, [...path, index]));
   if (!isMap(value)) return change(value, path);
@@ -53,7 +54,7 @@ export function mapLeaves(value: unknown, change: (leaf: unknown, path: Path) =>
 const INTEGER = /^([-+]?)(0x[\da-f]+|0o[0-7]+|0b[01]+|0[0-7]*|[1-9]\d*)$/i;
 const FLOAT = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i;
 
-/** What go-yaml makes of an unquoted scalar. Unlike YAML 1.2, it reads `1_000`, `0b11` and the octal `0644`. */
+/** Parses an unquoted scalar as go-yaml does. Unlike YAML 1.2, go-yaml reads `1_000`, `0b11` and the octal `0644`. */
 function goScalar(source: string): unknown {
   if (/^(?:|~|null|Null|NULL)$/.test(source)) return null;
   if (/^(?:true|True|TRUE|false|False|FALSE)$/.test(source)) return source.toLowerCase() === "true";
@@ -65,10 +66,10 @@ function goScalar(source: string): unknown {
   return Number.isSafeInteger(Number(integer)) ? Number(integer) : integer;
 }
 
-/** Where two configurations mean something different to a collector. */
+/** The paths at which two configurations differ, after shorthands are expanded. */
 export const differences = (a: Config, b: Config): Path[] => compare(longhand(a), longhand(b), []);
 
-/** Equal as written. */
+/** Deep equality, without expanding shorthands. */
 export const isSame = (a: unknown, b: unknown): boolean => compare(a, b, []).length === 0;
 
 function compare(a: unknown, b: unknown, path: Path): Path[] {

@@ -86,7 +86,9 @@ export function respell({ document }: ConfigText): void {
   });
 }
 
-/** `65_536` and `0644` in the spelling that every YAML reader agrees on, so that validation has nothing to warn about. */
+/**
+ * Rewrites numbers such as `65_536` and `0644` in plain decimal, which all YAML parsers read alike, to avoid warnings.
+ */
 function decimal(source: string): string {
   const value = goNumber(source);
   const isUsual = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?$|^0x[\da-fA-F]+$/.test(source);
@@ -95,7 +97,7 @@ function decimal(source: string): string {
   return typeof value === "number" ? String(value).replace(/^-?\d+$/, "$&.0") : String(value);
 }
 
-/** A raw block reads best, but cannot hold a tag that might end it. */
+/** Prefers a raw block, which is more readable. Text that could end the block has its braces escaped instead. */
 const escapeTemplate = (text: string): string =>
   text.includes("{%") || text.endsWith("{")
     ? text.replace(/\{+%?/g, (braces) => (braces === "{" ? braces : `{{ '${braces}' }}`))
@@ -117,7 +119,7 @@ export function changeComments(root: Node | Document, change: (comment: string) 
   visit(root, { Node: (_, node) => apply(node) });
 }
 
-/** The YAML of `root`, between the comments that stand before and after the document `around`. */
+/** Prints `root` as YAML, with the leading and trailing comments of the document `around`. */
 export function printConfig(root: ConfigMap, around?: Document): string {
   const document = new Document(null, AS_WRITTEN);
   document.contents = root;

@@ -47,7 +47,7 @@ export function configOfReport(reported: Reported): { config: Config; missing: s
   removeSupervisor(config, attributes);
   if (reported.isWatched === true) removeLogSettings(config, DEFAULT_LOGS);
   removeIdlePipelines(config);
-  // What was sent is complete, and has no defaults.
+  // Prefer the components as the server sent them, because those are complete and have no defaults filled in.
   const exact = SECTIONS.flatMap((section) =>
     Object.keys(mapAt(config, section))
       .filter((id) => valueAt(applied, [section, id]) !== undefined)
@@ -78,7 +78,7 @@ function mapAt(data: unknown, ...path: string[]): Config {
 const escapeDollars = (leaf: unknown): unknown =>
   typeof leaf === "string" && !/\$\{(?:[a-z]+:|[A-Z_])/.test(leaf) ? leaf.replaceAll("$", () => "$$") : leaf;
 
-/** A dump shows the defaults of the extension that reports it. */
+/** Recognizes a dump by a default setting of the `opamp` extension, which files normally omit. */
 const isDump = (effective: Config): boolean =>
   opampExtensionsOf(effective).some(
     (id) => valueAt(effective, ["extensions", id, "capabilities", "reports_effective_config"]) !== undefined,

@@ -41,7 +41,7 @@ function mergeInto(known: Pair, { key, value }: Pair): void {
 
 const scalarAt = ({ range }: Scalar, value: unknown): Scalar => Object.assign(new Scalar(value), { range });
 
-/** `a::b::c: 1` as `a: {b::c: 1}`. */
+/** Expands one level of a key: `a::b::c: 1` becomes `a: {b::c: 1}`. */
 function nested(pair: Pair): Pair {
   const [first, ...rest] = keyText(pair).split("::");
   if (rest.length === 0 || !isScalar(pair.key)) return pair;

@@ -15,7 +15,7 @@ export function insertTemplates({ document }: ConfigText, names: readonly Templa
     Scalar(place, node) {
       const { value } = node;
       if (place === "key" || typeof value !== "string" || !names.some((name) => value.includes(`<${name}>`))) return;
-      // A raw block cannot hold a template, and a brace before a template would open it too early.
+      // A raw block cannot contain a template, and a brace before a template would open it too early.
       const literal = unescapeTemplate(value).replace(/\{\{+%?|\{%|\{(?=<)/g, "{{ '$&' }}");
       setString(
         node,

@@ -3,11 +3,14 @@ import { ImportRefused } from "./refused.ts";
 
 const MAX_CHARS = 63;
 
-/** The nearest DNS label to `text`. */
+/** Converts `text` to a valid DNS label. */
 export const nameOf = (text: string): string =>
   (text.toLowerCase().match(/[a-z\d]+/g) ?? ["imported"]).join("-").slice(0, MAX_CHARS).replace(/-$/, "");
 
-/** Names files after their base names. If two are alike, as in `web/config.yaml` and `db/config.yaml`, folders count. */
+/**
+ * Names files after their base names. If two collide, as in `web/config.yaml` and `db/config.yaml`, folder names are
+ * prepended.
+ */
 export function namesOfFiles(paths: readonly string[]): string[] {
   const parts = paths.map((path) => path.replace(/\.\w+$/, "").split(/[\\/]/));
   const longest = Math.max(...parts.map(({ length }) => length));
@@ -20,7 +23,9 @@ export function namesOfFiles(paths: readonly string[]): string[] {
 
 type Place = { name: string; namespace: string; key: string; kind: string; file: string };
 
-/** Names configurations after their Kubernetes objects. Objects of one name also get what tells them apart. */
+/**
+ * Names configurations after their Kubernetes objects. If names collide, the namespace, kind, key or file is appended.
+ */
 export function namesOfObjects(places: readonly Place[]): string[] {
   return places.map((place) => {
     let alike = places.filter(({ name }) => name === place.name);

@@ -153,7 +153,7 @@ function draftOf(source: Source, keepSecrets: boolean): Draft {
   return { source: { ...source, label }, syntax, expected: ofSample, places, lines, additions };
 }
 
-/** Changes `syntax` and `expected`. */
+/** Adds the new pods' own log path to the receivers' `exclude` lists. Mutates `syntax` and `expected`. */
 function excludeOwnLogs({ name, pods }: Source, syntax: ConfigText, expected: Config): Addition[] {
   const lists = pods === undefined ? [] : listsThatExclude(expected, pods);
   if (lists.length > 0) expandAliases(syntax);

@@ -7,12 +7,19 @@ import { linesOf, type Lines, type Places } from "./lines.ts";
 import { ImportRefused } from "./refused.ts";
 import type { Input } from "./yaml/parse-input.ts";
 
-/** `lines` is set if `text` was printed from a part of the file, so its own lines mean nothing to the user. */
+/**
+ * `lines` maps settings to the lines of the user's file. It is set if `text` was reprinted and has other line numbers.
+ */
 export type SourcePart = Input & { lines?: Lines };
-/** The data and the syntax are merged separately, so that the proof compares two results. */
+/**
+ * The data and the syntax are merged separately, so that the import's verification compares two independent results.
+ */
 export type ReadSource = { data: Config; syntax: ConfigText; places: Places };
 
-/** Shorthands are written out. `earlier` is the data of all files but the last. Throws ImportRefused. */
+/**
+ * Reads and merges the files, and expands shorthands. `earlier` is the data of all files but the last. Throws
+ * ImportRefused.
+ */
 export function readSource(parts: readonly SourcePart[], label: string): ReadSource & { earlier: Config[] } {
   const read = parts.flatMap((part) => readPart(part, parts.length > 1) ?? []);
   const [first, ...later] = read;

@@ -13,7 +13,7 @@ const MARKERS = [MASK, "[REDACTED]", "<secret>"];
 const MARKER = new RegExp(MARKERS.map((marker) => marker.replace(/[[\]]/g, "\\$&")).join("|"), "dg");
 const WITH_DEFAULT = /(?<!\$)\$\{(?:env:)?(\w+):-[^{}]+\}/g;
 
-/** `variable` is set if the range is a reference whose default must go. */
+/** `variable` is set if the range is a reference whose default must be removed. */
 type Cut = Range & { variable?: string };
 
 /** `isMasked`: the configuration comes from the server, so markers stand for secrets. */
@@ -48,7 +48,10 @@ const markersIn = (text: string): Cut[] => [
     .map(({ 0: { length }, 1: variable = "", index }) => ({ start: index, end: index + length, variable })),
 ];
 
-/** Gives names such as `OTLPHTTP_AUTHORIZATION`. They depend on the place alone, so similar files stay similar. */
+/**
+ * Generates unique names such as `OTLPHTTP_AUTHORIZATION` from the setting's location, so similar files get equal
+ * names.
+ */
 function variableNamer(inUse: readonly string[]): (place: string) => string {
   const taken = new Set(inUse);
   const counts = new Map<string, number>();

@@ -11,7 +11,7 @@ test.each([
   ["k8s.node.ip", true, "${env:K8S_NODE_IP}", false],
   ["service.instance.id", true, "<service.instance.id>", false],
   ["host.of.a.newer.server", true, "${env:HOST_OF_A_NEWER_SERVER}", true],
-])("%s, for pods: %s, becomes %s", (name, isKubernetes, text, mustBeSet) =>
+])("the placeholder for %s (Kubernetes: %s) becomes %s", (name, isKubernetes, text, mustBeSet) =>
   expect(replaceHostValues({ a: [`<${name}>:<${name}> <b>`] }, { hostValues: [name], isKubernetes })).toMatchObject({
     config: { a: [`${text}:${text} <b>`] },
     templates: text.startsWith("<") ? [name] : [],
@@ -32,6 +32,8 @@ test.each([
   ["otelcol-contrib", "0.161.0\nx: y", {}, undefined],
   ["otelcol-contrib", "0.161.0", OVERRIDE, undefined],
   ["acme", "0.161.0", {}, undefined],
-])("the fleet's version for %s %j with %j", (serviceName, version, config, expected) =>
-  expect(versionOfGroup({ serviceName, version }, config)).toEqual(expected ?? expect.any(String)),
+])(
+  "hosts that run %s %j with the configuration %j give the fleet a version, or a reason for none",
+  (serviceName, version, config, expected) =>
+    expect(versionOfGroup({ serviceName, version }, config)).toEqual(expected ?? expect.any(String)),
 );

@@ -1,4 +1,6 @@
-/** Makes the configuration that a group of watched hosts shares right for each host of a fleet. */
+/**
+ * Turns the shared configuration of a group of watched hosts into one for a fleet, by replacing host-specific values.
+ */
 import { isMap, resourceAttributes } from "../agents/config-compare.ts";
 import { DEFAULT_DISTRIBUTION } from "../artifact/asset.ts";
 import { FIRST_SIGNED } from "../gitops/checks/check-upstream.ts";
@@ -32,7 +34,10 @@ function replacementOf(name: string, isPod: boolean): Omit<HostValue, "paths"> {
   return { name, replacement: `\${env:${variable}}`, mustBeSet: known === undefined };
 }
 
-/** Replaces placeholders with references. Those of `templates` stay, for `planImport`. Throws ImportRefused. */
+/**
+ * Replaces placeholders with references. The placeholders listed in `templates` are left for `planImport`. Throws
+ * ImportRefused.
+ */
 export function replaceHostValues(
   shared: Config,
   { hostValues, isKubernetes }: Group,

@@ -1,4 +1,6 @@
-/** Finds what a collector accepts but its author rarely means, in a rendered configuration. */
+/**
+ * Finds common mistakes in a rendered configuration: settings that a collector accepts but that are rarely intended.
+ */
 import { componentsOf, type Component } from "../fleet/components.ts";
 import { whyBlind } from "../data-flow/components.ts";
 import { disablesMetrics } from "../data-flow/metrics-endpoint.ts";
@@ -89,7 +91,7 @@ function findLateLimiter([name, pipeline]: [string, Plain]): Mistake[] {
 }
 
 const ALL_ADDRESSES = /^(?:0\.0\.0\.0|\[::0?\])?:[\d$]/;
-/** Down to `receivers.otlp.protocols.grpc`. Deeper addresses belong to what a receiver scrapes. */
+/** The search goes as deep as `receivers.otlp.protocols.grpc`. Deeper addresses belong to what a receiver scrapes. */
 const MAX_DEPTH = 4;
 
 function findOpen(config: Plain, path: Path): Mistake[] {

@@ -5,7 +5,7 @@ import type { Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";
 
 export type CollectorError = { code: "invalid_config" | "collector_inconclusive"; path: Path; message: string };
-/** `isCertain`: no value on a host could make it right. */
+/** `isCertain` means that the error would occur whatever values a host provides. */
 type Found = { path: Path; message: string; isCertain?: boolean };
 /** Decoding errors are nested: headings name the component, then the setting that the following lines are about. */
 type Scope = { component: Path; setting: Path };
@@ -13,13 +13,16 @@ type Scope = { component: Path; setting: Path };
 const MAX_MESSAGE = 500;
 const PREAMBLE =
   /^(?:Error: |\d{4}\/\d\d\/\d\d [\d:]+ |collector server run finished with error: |failed to get config: |cannot unmarshal the configuration: |invalid configuration: |error decoding |\* )+/;
-/** Long, and in another order in each run. */
+/** The list of valid types is stripped from messages, because it is long and its order changes between runs. */
 const VALID_TYPES = / \(valid values: \[.*\]\)$/;
 const HEADING = /(?:decoding failed due to the following error\(s\)|\d+ error\(s\) decoding):$/;
 const LOCAL =
   /no such file or directory|cannot find the (?:file|path)|permission denied|directory must exist|only supported on|KUBERNETES_SERVICE_HOST/i;
 
-/** `replaced` are the places of placeholders. An error that they or this machine may have caused is inconclusive. */
+/**
+ * `replaced` lists the paths of placeholders. An error that a placeholder or the local machine may cause is
+ * inconclusive.
+ */
 export function readCollectorErrors(output: string, config: Plain, replaced: readonly Path[]): CollectorError[] {
   const scope: Scope = { component: [], setting: [] };
   const errors = new Map<string, CollectorError>();

@@ -12,8 +12,8 @@ export function valueAt(value: Plain | undefined, path: Path): Plain | undefined
 }
 
 /**
- * The layer that writes most of `path`. Among several, it is the last one with the rendered value; failing that, the
- * first for a map, which that layer defines, and the last for other values, which that layer overrides.
+ * Finds the layer that sets the longest prefix of `path`. If several do, the last one with the rendered value wins. If
+ * none has that value, a map is attributed to the first layer and any other value to the last.
  */
 export function originOf(blueprints: readonly Blueprint[], path: Path, rendered: Plain | undefined): Origin {
   const layers = [

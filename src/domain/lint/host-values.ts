@@ -10,7 +10,7 @@ const REFERENCE = /\$\$|\$\{(?:[^{}]|\{[^{}]*\})*\}/g;
 const VARIABLE = /^\$\{(?:env:)?([A-Za-z_]\w*)\}$/;
 const WITH_DEFAULT = /^\$\{env:[A-Za-z_]\w*:-[^$]*\}$/;
 const PROVIDER = /^\$\{(?:[A-Za-z][\w+.-]+:|.*\$\{)/s;
-/** Fits into a host name, a port, a path and a duration. */
+/** The placeholder for a reference inside a longer string. It is valid within a host name, port, path or duration. */
 const PART = "1";
 
 /** `given` are the variables that the collector gets. `replaced` lists the values that are now placeholders. */

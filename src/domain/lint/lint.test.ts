@@ -14,7 +14,7 @@ test.each<[Plain, boolean]>([
   [{ endpoint: "localhost:4317" }, false],
   [{ endpoint: "0.0.0.0:4317", auth: { authenticator: "oidc" } }, false],
   [{ endpoint: "0.0.0.0:4317", tls: { client_ca_file: "ca.pem" } }, false],
-])("the receiver %j is open: %s", (otlp, isOpen) => {
+])("whether the receiver %j is reported as open is %s", (otlp, isOpen) => {
   const found = findMistakes({ receivers: { otlp }, service: { pipelines: { logs: { receivers: ["otlp"] } } } });
   expect(found.map(({ code }) => code)).toEqual(isOpen ? ["open_receiver"] : []);
 });
@@ -37,7 +37,7 @@ test.each([
   ["${https://config.invalid/a}", null],
   ["${file:${env:GIVEN}}", null],
   ["${file:${env:A:-${env:GIVEN}}}", null],
-])("the collector gets %s as %s", (written, given) => {
+])("the reference %s is passed to the validating collector as %s", (written, given) => {
   const replaced = written === given ? [] : [["a"]];
   expect(withPlaceholders({ a: written }, new Set(["GIVEN"]))).toEqual({ config: { a: given }, replaced });
 });
@@ -50,6 +50,6 @@ test.each([
   ["receivers", "dotnet_diagnostics", "0.161.0", 1],
   ["exporters", "dynatrace", "0.99.0", 1],
   ["exporters", "dynatrace", "0.98.0", 0],
-] as const)("%s %s in version %j has %i removal", (section, id, version, count) => {
+] as const)("in %s, %s with version %j gets %i component_removed warnings", (section, id, version, count) => {
   expect(findRemoved([{ section, id }], version, [])).toHaveLength(count);
 });

@@ -8,7 +8,8 @@ export const REMOVALS_KNOWN_UP_TO = "0.161.0";
 
 /**
  * `since` is the earliest release of otelcol-contrib that is known to lack the type. Recent ones are exact, from the
- * changelog of opentelemetry-collector-releases. Types that left before it began, in 0.116.0, may have left earlier.
+ * changelog of opentelemetry-collector-releases. That changelog starts at 0.116.0, so for older entries the removal may
+ * have been earlier.
  */
 type Removal = [since: string, advice: string];
 

@@ -15,7 +15,7 @@ import { describeSpace, FREE_SPACE } from "../disk-space.ts";
 import { RESTORE_ACTIONS, suspectedReason } from "../restore/notice.ts";
 
 export type Told = {
-  /** One sentence, one line. */
+  /** One sentence without line breaks. */
   title: string;
   /** The recommended action. Any myrctl command can be run as written. */
   todo: string;

@@ -1,6 +1,6 @@
 /**
  * The kinds of notification and their data (docs/reference/notification-kinds.md). Names are permanent: receivers and
- * `notifications[].events` of the configuration name them. `data` is shown and sent; it never holds a secret.
+ * `notifications[].events` of the configuration name them. `data` is shown and sent; it must never contain a secret.
  */
 import type { RolloutDelivery } from "../delivery/rollout-delivery.ts";
 import type { Loss } from "../delivery/watch-streams.ts";
@@ -26,9 +26,12 @@ type Copies = { count: number; artifacts: readonly string[]; sha256: readonly (s
 
 export type NotificationData = {
   invalid_revision: { commit: string; errors: number; first: string | null };
-  /** `fleet`: one of the team's, or null if it has none. */
+  /** `fleet` is one of the team's fleets, or null if the team has none. */
   team_violation: { commit: string; team: string; cause: string; fleet: string | null };
-  /** `gates`: the first 20 of `count`. `fleets`: the count of each fleet; absent up to 0.3.0. */
+  /**
+   * `gates` lists the first 20 of the `count` weakened gates. `fleets` counts them per fleet, and is absent up to
+   * 0.3.0.
+   */
   gates_weakened: {
     commit: string;
     author: string;
@@ -36,7 +39,7 @@ export type NotificationData = {
     gates: readonly (GateChange & { fleet: string })[];
     fleets?: Readonly<Record<string, number>>;
   };
-  /** `dataFlow`: of the latest wave that was checked. */
+  /** `dataFlow` is the result of the last wave that was checked. */
   approval_needed: {
     fleet: string;
     n: number;
@@ -60,17 +63,17 @@ export type NotificationData = {
   rollout_failed: RolloutEnd;
   rollout_rolled_back: RolloutEnd;
   rollout_aborted: RolloutEnd;
-  /** `n`: the rollout that ended so; null: no rollout did, Git or a choice does. */
+  /** `n` is the rollout whose end blocked the fleet. Null if the cause is Git or a version choice instead. */
   change_held: Advised & { fleet: string; n: number | null; because: string };
   fleet_broken: { fleet: string; error: string };
-  /** `fleet` lost them, and has `remaining` hosts now. */
+  /** `fleet` is the fleet that lost the hosts, and `remaining` is its current host count. */
   hosts_lost: HostLoss & { fleet: string; remaining: number };
   /** `n`: the rollout with which the loss began. */
   delivery_stopped: { fleet: string; since: string; losses: readonly Omit<Loss, "sinceMs">[]; n: number | null };
   delivery_resumed: { fleet: string; since: string };
-  /** `fleet` null: every fleet. */
+  /** `fleet` is null if the freeze covers all fleets. */
   freeze_started: { fleet: string | null; by: string; reason: string; until: string | null };
-  /** `by` null: it expired. `reason` is that of the freeze. */
+  /** `by` is null if the freeze expired. `reason` is the reason for which the freeze was set. */
   freeze_ended: { fleet: string | null; by: string | null; reason: string };
   choice_dropped: { fleet: string; version: string; by: string; because: string };
   artifact_refused: Release & { platform: string; sha256: string | null; code: string; message: string };
@@ -84,14 +87,14 @@ export type NotificationData = {
   certificate_expiring: { place: string; subject: string; expiresAt: string };
   token_expiring: { what: "api" | "enrollment"; name: string; expiresAt: string };
   audit_broken: { seq: string | null; because: "changed" | "missing_before" | "head_not_found" };
-  /** `fleet` null: every fleet is held. */
+  /** `fleet` is null if the whole installation is paused. */
   restore_detected: { fleet: string | null; evidence: string };
   disk_low: { machine: string; path: string; freeBytes: number };
   test: { by: string; target: string };
 };
 export type NotificationKind = keyof NotificationData;
 
-/** When each is written, for docs and for choosing `events`. */
+/** When each kind is sent. Shown in the docs, to help users choose `events`. */
 export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   invalid_revision: "a commit was rejected; the previous revision stays applied",
   team_violation: "a team's files violate a rule, so its changes are not applied; other teams are not affected",

@@ -12,13 +12,13 @@ export type Outgoing = {
   data: Readonly<Record<string, unknown>>;
 };
 
-/** Names one delivery: a receiver that has seen it already has the message. */
+/** Identifies one notification to one target across retries, so that the receiver can drop duplicates. */
 export const idempotencyKey = ({ uid }: Pick<Outgoing, "uid">, target: string): string => `${uid}/${target}`;
 
-/** Version of the webhook's body: fields are added, never changed or taken away, within one. */
+/** Version of the webhook body's format. Within a version, fields may be added but never changed or removed. */
 const BODY_VERSION = 1;
 
-/** The webhook's body. `publicUrl`: without a slash at its end. */
+/** `publicUrl` must not end with a slash. */
 export function webhookBody(it: Outgoing, publicUrl: string): string {
   const { title, todo, path } = describeNotification(it.kind, it.data);
   const { uid: id, kind, at, data } = it;
@@ -53,5 +53,7 @@ export function emailText(it: Outgoing, publicUrl: string): { subject: string; t
   return { subject: visible(subject), text: `${text}\n` };
 }
 
-/** What `webhook-signature` signs: id, time in seconds and body (Standard Webhooks), so that none can be exchanged. */
+/**
+ * The text that `webhook-signature` signs, as in Standard Webhooks. It covers the ID and timestamp as well as the body.
+ */
 export const signedContent = (id: string, timestampS: number, body: string): string => `${id}.${timestampS}.${body}`;

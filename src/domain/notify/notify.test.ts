@@ -26,7 +26,7 @@ test("a rollback that missed hosts is not announced like a complete one", () => 
   expect(missed.todo).toContain("myrctl rollouts show edge/3");
 });
 
-test("the commands that it names exist", async () => {
+test("every myrctl command that a notification names exists", async () => {
   const commands = new Set(
     told.flatMap(({ todo }) => Array.from(todo.matchAll(/`myrctl ([a-z-]+ [a-z-]+)/g), ([, it = ""]) => it)),
   );
@@ -81,7 +81,7 @@ test.each([
   expect((JSON.parse(body) as { text: string }).text).toContain(sent.replaceAll("|", "\u200b"));
 });
 
-describe("tries", () => {
+describe("delivery retries", () => {
   test("back off from 10 s to half an hour, and end after about a day", () => {
     expect([1, 2, 3, 8, 9, 50].map((attempt) => retryDelayMs(attempt, null) / 1_000)).toEqual([
       10, 20, 40, 1_280, 1_800, 1_800,
@@ -91,7 +91,7 @@ describe("tries", () => {
     expect(all / 3_600_000).toBeLessThan(25);
   });
 
-  test("respect what the receiver asks for, within an hour", () => {
+  test("honor the receiver's Retry-After, up to an hour", () => {
     expect(retryDelayMs(1, 120_000)).toBe(120_000);
     expect(retryDelayMs(5, 1_000)).toBe(160_000);
     expect(retryDelayMs(1, 86_400_000)).toBe(3_600_000);

@@ -1,7 +1,7 @@
-/** How long notifications are kept. */
+/** Retention of notifications. */
 import type { NotificationKind } from "./kinds.ts";
 
-/** As long as Temporal keeps histories by default: a notification and its workflow are forgotten together. */
+/** Matches the default retention of Temporal histories, so that a notification and its workflow expire together. */
 export const NOTIFICATION_RETENTION_MS = 90 * 24 * 60 * 60_000;
 
 /**

@@ -3,18 +3,20 @@ import { backoffDelayMs } from "../backoff.ts";
 
 const FIRST_MS = 10_000;
 const LONGEST_MS = 30 * 60_000;
-/** The last one comes about a day after the first. */
+/** With this many tries, the last one comes about a day after the first. */
 export const MOST_TRIES = 56;
-/** A receiver that asks for more patience than this is asked before. */
+/** Upper limit on a receiver's `Retry-After`. */
 const MOST_PATIENCE_MS = 60 * 60_000;
 
-/** After the `attempt`th try (1 is the first) failed; `askedMs`: what the receiver asked for. */
+/** The delay after failed try number `attempt`, counted from 1. `askedMs` is the receiver's `Retry-After`, if any. */
 export function retryDelayMs(attempt: number, askedMs: number | null): number {
   const ours = backoffDelayMs(attempt - 1, { firstMs: FIRST_MS, maxMs: LONGEST_MS });
   return askedMs === null ? ours : Math.min(MOST_PATIENCE_MS, Math.max(ours, askedMs));
 }
 
-/** `Retry-After`: seconds, or a date; null when there is none that is understood. */
+/**
+ * Parses `Retry-After` (seconds or a date) into a delay in milliseconds. Null if the header is missing or malformed.
+ */
 export function readRetryAfter(
   header: string | undefined,
   nowMs: number,

@@ -1,4 +1,4 @@
-/** What a reader who is limited to some fleets gets of a notification that concerns one of them. */
+/** Removes details about other fleets from a notification's data, for a user who may see only some fleets. */
 import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
 import type { NotificationData } from "./kinds.ts";
 

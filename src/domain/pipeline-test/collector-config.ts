@@ -56,7 +56,10 @@ export function collectorConfig(
   return { text, env: { TZ: "UTC", ...directVariables(harness, spec), ...env, MYRCTL_SINK: sinkUrl } };
 }
 
-/** An exporter's other settings say how it delivers what it gets, which is all that a test checks. */
+/**
+ * Replaces each exporter with one that sends to the sink. Only headers are kept, since other settings affect only
+ * delivery.
+ */
 function sendersOf({ headers }: Harness, captured: readonly string[]): { setters: PlainMap; exporters: PlainMap } {
   const [setters, exporters]: [PlainMap, PlainMap] = [{}, {}];
   for (const [index, id] of captured.entries()) {

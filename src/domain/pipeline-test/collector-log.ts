@@ -1,8 +1,11 @@
-/** Follows a collector's JSON log, which says how far a run is and whether an error lost data. */
+/** Parses a collector's JSON log, to track a run's progress and detect errors that lost data. */
 import { isPlainMap, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { parseJson } from "./otlp.ts";
 
-/** A component that buffers can only log an error further down. Without this, the loss would look like a filter's work. */
+/**
+ * Log messages that mean data loss. A buffering component cannot return a downstream error, only log it, so the loss
+ * would otherwise look like filtering.
+ */
 const LOSS = /^(?:Exporting failed|Sender failed|ConsumeLogs\(\) failed|Error sending spans|failed to consume)/i;
 /** One poll reads the file, and the next flushes its last entry. The third starts when both have ended. */
 const POLLS = 3;
@@ -13,10 +16,10 @@ export class CollectorLog {
   isReady = false;
   isShutDown = false;
   loss: string | undefined;
-  /** By receiver ID. */
+  /** Listening ports by receiver ID. */
   readonly ports = new Map<string, number>();
   readonly warnings = new Set<string>();
-  /** What is not JSON: startup errors and panics. */
+  /** Log lines that are not JSON, such as startup errors and panics. */
   readonly plain: string[] = [];
   readonly #polls = new Map<unknown, number>();
 

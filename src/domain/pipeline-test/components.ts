@@ -12,16 +12,21 @@ export const RUNNING_PROCESSORS = words(`
   attributes batch cumulativetodelta deltatocumulative deltatorate filter groupbyattrs metricsgeneration
   metricstarttime metricstransform probabilisticsampler redaction resource span tailsampling transform unroll`);
 
-/** They change no record. One depends on the machine's memory, and the other discards its buffer at shutdown. */
+/**
+ * Safe to skip, because they change no record. memory_limiter depends on the machine's memory, and groupbytrace
+ * discards its buffer at shutdown.
+ */
 export const BYPASSED_PROCESSORS = words("memorylimiter groupbytrace");
 
-/** They ask the host, a cloud or Kubernetes, and are always stubbed. */
+/** These processors query the host, a cloud or Kubernetes, so they are always stubbed. */
 export const DETECTORS = words("resourcedetection k8sattributes");
 
 export const SAME_SIGNAL_CONNECTORS = words("failover forward roundrobin routing");
 export const CONVERTING_CONNECTORS = words("count exceptions otlpjson signaltometrics sum");
 
-/** It emits on a timer and not at shutdown, so it runs in a collector of its own (span-metrics.ts). */
+/**
+ * The spanmetrics connector emits on a timer and not at shutdown, so it runs in a separate collector (span-metrics.ts).
+ */
 export const isSpanMetrics = (id: string): boolean => typeOf(id) === "spanmetrics";
 
 const REASONS: [ReadonlySet<string>, string][] = [

@@ -6,7 +6,7 @@ import type { TestSpec } from "./test-schema.ts";
 
 /** The key that marks a whole number that is written as a decimal. No YAML key is encoded like this. */
 const DOUBLE = '="double"';
-/** The fields of the input that take both types. */
+/** Input fields that accept both integers and doubles. */
 const TYPED = new Set(["attributes", "body", "resource", "value"]);
 
 /** The number, if it is to be sent as a double. */
@@ -15,14 +15,14 @@ export function doubleOf(value: unknown): number | undefined {
   return valueAt(value, [DOUBLE]) as number | undefined;
 }
 
-/** The documents of a valid file that are not empty, with each integer as a bigint. */
+/** Parses the non-empty documents of an already validated file, with each integer as a bigint. */
 export const typedDocuments = (text: string): unknown[] =>
   parseAllDocuments(text, { intAsBigInt: true, merge: true, uniqueKeys: false, logLevel: "silent" })
-    // The first reading has limited the aliases.
+    // `readYaml` has already enforced the limit on aliases.
     .map((document): unknown => document.toJS({ maxAliasCount: -1 }))
     .filter((it) => it !== null);
 
-/** `typed` is the same input, from `typedDocuments`. */
+/** Marks whole numbers that were written as decimals. `typed` is the same input as parsed by `typedDocuments`. */
 export const withDoubles = (input: TestSpec["input"], typed: unknown): TestSpec["input"] =>
   Object.fromEntries(
     Object.entries(input).map(([id, it]) => [id, marked(it, valueAt(typed, [id]), false) as typeof it]),

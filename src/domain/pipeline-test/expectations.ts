@@ -72,7 +72,9 @@ function checkText({ exporter, noun, records }: Got, text: string, path: Path): 
   return [{ path, message, diff }];
 }
 
-/** Where `text` occurs in a value or a name. The top-level names are ours, and do not count. */
+/**
+ * The paths at which `text` occurs in a value or key. Top-level keys are skipped, because they are our own field names.
+ */
 export function placesOf(text: string, value: unknown, path: Path = []): string[] {
   if (Array.isArray(value)) return value.flatMap((item, index) => placesOf(text, item, [...path, index]));
   if (typeof value !== "object" || value === null) return String(value).includes(text) ? [pathText(path)] : [];

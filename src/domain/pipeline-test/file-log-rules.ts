@@ -1,4 +1,7 @@
-/** How a host would treat a test's lines differently. They stand for text that is appended to a file that it reads. */
+/**
+ * Rules that detect when a file log receiver on a host would treat a test's lines differently. The lines represent text
+ * appended to a log file.
+ */
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { matchesGlob } from "./glob.ts";
 import { mapAt, mapsAt } from "./otlp.ts";

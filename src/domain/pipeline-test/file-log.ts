@@ -9,13 +9,13 @@ import { isSetTo, literal } from "./references.ts";
 import type { Replacement } from "./replacement.ts";
 import type { TestSpec } from "./test-schema.ts";
 
-/** Other operators open files and sockets. */
+/** The operators allowed in a test. Others could open files or sockets. */
 const OPERATORS = words(`
   add assign_keys container copy csv_parser drop_output filter flatten json_array_parser json_parser key_value_parser
   move noop recombine regex_parser regex_replace remove retain router sanitize_utf8 scope_name_parser severity_parser
   syslog_parser time_parser trace_parser unquote uri_parser`);
 
-/** These describe the host's files, or delay reading. */
+/** Settings that a test removes, because they depend on the host's files or delay reading. */
 const HOST_SETTINGS = words(`
   compression delete_after_read exclude exclude_older_than ordering_criteria polls_to_archive retry_on_failure
   skip_unmodified_files storage`);

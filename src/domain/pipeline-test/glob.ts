@@ -4,7 +4,7 @@ import { RE2JS } from "re2js";
 const TOKEN = /(?<=^|\/)\*\*(?:\/|$)|\*+|\[[^\]]+\]|\\?./gs;
 const WINDOWS_PATH = /^(?:[A-Za-z]:[\\/]|\\\\)/;
 
-/** A malformed pattern matches nothing. Windows takes either slash, and ignores case. */
+/** A malformed pattern matches nothing. For a Windows path, both slashes are separators and case is ignored. */
 export function matchesGlob(pattern: string, path: string): boolean {
   const isWindows = WINDOWS_PATH.test(path);
   const spell = (text: string): string =>

@@ -23,7 +23,10 @@ export function graphOf(config: PlainMap, spec: TestSpec): Graph {
   return { config, pipelines, connectors: new Set(Object.keys(mapAt(config, "connectors"))) };
 }
 
-/** Throws CannotTest for input that no pipeline takes. */
+/**
+ * The pipelines that the feeds reach, following connectors for which `passes` is true. Throws CannotTest if no pipeline
+ * accepts a feed.
+ */
 export function reachable(graph: Graph, feeds: readonly Feed[], passes: (connector: string) => boolean): Pipeline[] {
   const reached = new Set(feeds.flatMap((feed) => entriesOf(graph, feed)));
   for (const from of reached) {

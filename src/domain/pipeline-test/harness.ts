@@ -33,7 +33,7 @@ export type Harness = {
   notes: string[];
 };
 
-/** The configured limits only get a note, because they apply to another encoding. */
+/** Effectively unlimited. The configured size limits only produce a note, because tests send JSON and hosts may not. */
 const MAX_REQUEST_BYTES = 2 ** 30;
 
 /** `skipsHeaders` leaves out `headers_setter`, which the collector then does not need. Throws CannotTest. */
@@ -99,7 +99,7 @@ export function otlpEntry(
   hasMetadata: boolean,
   auth?: { id: string; config: Plain },
 ): Entry {
-  // The collector logs the port that it gets.
+  // Port 0 picks a free port, which the collector logs.
   const server = { endpoint: "127.0.0.1:0", include_metadata: hasMetadata, max_request_body_size: MAX_REQUEST_BYTES };
   const http = { ...server, ...(auth && { auth: { authenticator: auth.id } }) };
   return {
@@ -140,7 +140,7 @@ const settingsIn = (graph: Graph, spec: TestSpec, pipelines: readonly Pipeline[]
     ]),
   ]);
 
-/** The components that do not run at all. */
+/** Notes about the components that do not run in the test. */
 function omissions(graph: Graph, spec: TestSpec, routes: readonly { feed: Feed; pipelines: Pipeline[] }[]): string[] {
   const among = (types: ReadonlySet<string>): string[] =>
     [...new Set(routes.flatMap(({ pipelines }) => pipelines.flatMap((it) => it.processors)))].filter(

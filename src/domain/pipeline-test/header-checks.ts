@@ -1,4 +1,7 @@
-/** Checks and compares the headers of an exporter's requests. A header can hold a credential, so few values are shown. */
+/**
+ * Checks and compares the headers of an exporter's requests. A header can contain a credential, so few values are
+ * shown.
+ */
 import { canonicalJson, compareText, isPlainMap } from "../gitops/parse/plain-json.ts";
 import { certaintyOfHeader } from "../secrets/names.ts";
 import { MASK, replaceRanges, valueFinder } from "../secrets/spans.ts";
@@ -52,7 +55,7 @@ export const checkHeaders = (spec: TestSpec, captured: readonly Captured[]): Pro
     return [{ path, message: `${exporter} sent ${shown(spec, name, wrong)}.${hint}` }];
   });
 
-/** An exporter that gets data in only one revision already differs in its records. */
+/** Skips an exporter that gets data in only one revision, because the comparison of records already reports it. */
 export function compareHeaders(
   spec: TestSpec,
   before: readonly Captured[],
@@ -69,7 +72,7 @@ export function compareHeaders(
   );
 }
 
-/** Reports quote the test's own lines, which may hold a credential that it sends or expects. */
+/** Returns a function that masks the credentials that a test sends or expects, because reports quote the test file. */
 export function headerMask(spec: TestSpec): (text: string) => string {
   const sent = Object.values(spec.input).flatMap(({ headers = {} }) => Object.entries(headers));
   const expected = expectedHeaders(spec).map(({ name, pattern }) => [name, pattern] as const);

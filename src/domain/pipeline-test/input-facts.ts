@@ -1,4 +1,4 @@
-/** Measures the input that reaches a component. Each fact takes one pass, and only when a rule asks for it. */
+/** Measures the input that reaches a component. Each measurement is computed lazily, at most once. */
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapsAt, OTLP, parseJson, type Payload } from "./otlp.ts";
 import type { Signal } from "./test-schema.ts";
@@ -8,7 +8,10 @@ type SpanFacts = {
   spans: number;
   traces: number;
   bytes: number;
-  /** From the first end to the last: of all spans, within a trace, and from the end of a trace's root. */
+  /**
+   * Time from the first span's end to the last one's. The next two fields are the longest such time within one trace,
+   * and the longest time from the end of a trace's root to its last end.
+   */
   spreadMs: number;
   traceSpreadMs: number;
   afterRootMs: number;

@@ -35,7 +35,7 @@ export function matches(pattern: unknown, actual: unknown): boolean {
 
 export const isEmptyMap = (value: unknown): boolean => isPlainMap(value) && Object.keys(value).length === 0;
 
-/** `attributes: {}` means that there are none. As a subset, it would match anything. */
+/** An empty map pattern, as in `attributes: {}`, requires an empty map. As a subset match, it would accept anything. */
 export const matchesField = (pattern: unknown, actual: unknown): boolean =>
   isEmptyMap(pattern) ? isEmptyMap(actual ?? {}) : matches(pattern, actual);
 
@@ -50,7 +50,7 @@ export function nearlyMatches(pattern: unknown, actual: unknown): boolean {
   return arePlain && String(pattern).toLowerCase() === String(actual).toLowerCase();
 }
 
-/** A misspelled matcher would match nothing, and so pass under `excludes`. */
+/** Validates matchers, because a misspelled one would match nothing and so always pass under `excludes`. */
 export function matcherProblems(value: unknown, path: Path): Problem[] {
   if (Array.isArray(value)) return value.flatMap((item, index) => matcherProblems(item, [...path, index]));
   if (!isPlainMap(value)) return [];
@@ -74,8 +74,8 @@ function argumentProblem(name: string, argument: unknown): string | undefined {
 }
 
 /**
- * Gives as many patterns as possible a record of their own, and returns the pattern's index by the record's.
- * A loose pattern gives way when a stricter one needs its record.
+ * Pairs as many patterns as possible with distinct records (maximum bipartite matching), so a loose pattern does not
+ * take the only record of a stricter one. Returns a map from record index to pattern index.
  */
 export function assign(patterns: readonly unknown[], records: readonly unknown[]): Map<number, number> {
   const candidates = patterns.map((pattern) => records.flatMap((record, k) => (matches(pattern, record) ? [k] : [])));

@@ -1,4 +1,4 @@
-/** A test bypasses the memory limiter, so the collector cannot refuse settings that would stop it on a host. */
+/** Validates the memory limiter's settings. Tests bypass that processor, so the collector never gets to reject them. */
 import { isPlainMap } from "../gitops/parse/plain-json.ts";
 
 /** References are not resolved, because a component that does not run needs no variables. */

@@ -90,7 +90,7 @@ describe("a setting that a test replaces", () => {
       stub("resourcedetection", "a"),
     ],
     ["priority_levels", FAILOVER, `${LOG}, expect: {b: {logs: []}}`],
-  ])("gets a note with %s", (text, components, fields) => {
+  ])("gets a note that mentions %s", (text, components, fields) => {
     const { notes } = prepare(components, fields).harness;
     expect(notes.filter((it) => !it.endsWith("changes no record"))).toEqual([expect.stringContaining(text)]);
   });
@@ -137,7 +137,9 @@ test.each([
   ["/a/\\*,(", "/a/*,(", true],
   ["/a/{b", "/a/b", false],
   ["C:\\Logs\\*.log", "c:/logs/a.LOG", true],
-])("the pattern %s against %s is %s", (pattern, path, result) => expect(matchesGlob(pattern, path)).toBe(result));
+])("matching the glob %s against %s gives %s", (pattern, path, result) =>
+  expect(matchesGlob(pattern, path)).toBe(result),
+);
 
 test("a number that is written as a decimal is sent as a double", () => {
   const input = `input: {otlp: {resource: &r {r: 1.0}, logs: [{severityNumber: 9.0, body: [2, 3e0], attributes: {<<: *r, 404: 4.}}],
@@ -171,12 +173,12 @@ describe("outgoing headers", () => {
     ["sending_queue.batch", setter(FROM_TENANT, "sending_queue: {batch: null}")],
     ["groupbytrace", `${setter(FROM_TENANT)}, ${processor("groupbytrace: {}")}`],
     ["receiver's auth", `${setter("{key: x-org, from_attribute: sub}")}, ${otlp("grpc: {auth: {authenticator: a}}")}`],
-  ])("cannot be checked: %s", (text, components) => {
+  ])("that cannot be checked are refused with a reason that mentions %s", (text, components) => {
     const { spec, graph, feeds } = prepare(components, expecting("x-org: blue"));
     expect(() => requireTestableHeaders(spec, graph, feeds)).toThrow(text);
   });
 
-  test("run without the actions that read the host or need a token", () => {
+  test("are set without the actions that read the host or need a token", () => {
     const actions = `${FROM_TENANT}, {key: b, value_file: /token}, {key: c, value: "\${env:TOKEN}"}`;
     const queue = "sending_queue: {storage: a, batch: {partition: {metadata_keys: [X-Tenant]}}}";
     const { harness, spec } = prepare(setter(actions, queue), TENANT);
@@ -194,7 +196,7 @@ describe("outgoing headers", () => {
     ["x-org: red", sent({ "x-org": "hunter2" }), "otlp sent x-org [masked]."],
     ["x-org: red", sent({ "x-org": "other" }), "otlp sent x-org with a value that is not one of the input's headers."],
     ["x-org: null", sent(), "otlp got no data"],
-  ])("are checked against %s", (headers, captured, message) => {
+  ])("are checked against the expectation %s", (headers, captured, message) => {
     const problems = checkHeaders(prepare("", expecting(headers)).spec, captured);
     expect(problems.map((it) => it.message)).toEqual(message ? [expect.stringContaining(message)] : []);
   });

@@ -16,12 +16,12 @@ import type { TestSpec } from "./test-schema.ts";
 export type OutgoingHeaders = {
   /** The extension's type, as the configuration spells it. */
   type: string;
-  /** In lowercase. */
+  /** The lowercase names of the headers that can be checked. */
   names: string[];
-  /** The extension's `headers`, and the exporter's own that they act on. */
+  /** The extension's `headers` entries. `fixed` has the exporter's own headers that these entries act on. */
   actions: PlainMap[];
   fixed: PlainMap;
-  /** By name: why the header is left out. */
+  /** The reason why a header is left out, by header name. */
   untestable: Map<string, string>;
 };
 type Scene = { graph: Graph; spec: TestSpec; feeds: readonly Feed[]; id: string; exporter: PlainMap };
@@ -114,7 +114,9 @@ function exporterLoss(key: string | undefined, { exporter }: Scene): string | un
   return kept.includes(key) ? undefined : `sending_queue.batch. Add ${key} to its partition.metadata_keys`;
 }
 
-/** A processor that runs shows its own effect. */
+/**
+ * Finds a bypassed or stubbed processor that would drop request metadata on a host. Processors that run need no check.
+ */
 function processorLoss({ graph, spec, feeds, id }: Scene): string | undefined {
   const reached = reachable(graph, feeds, () => true);
   const upstream = new Set(reached.filter((it) => it.exporters.includes(id)));

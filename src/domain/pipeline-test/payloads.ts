@@ -115,7 +115,7 @@ function anyValue(value: unknown): object {
   return isPlainMap(value) ? { kvlistValue: { values: keyValues(value) } } : {};
 }
 
-/** `text` is one request, or one on each line as the file exporter writes them. */
+/** `text` is one OTLP JSON request, or one request per line as the file exporter writes them. */
 export function jsonPayloads(text: string, path: Path): Payload[] {
   const requests = parseJson(text) === undefined ? text.trim().split(/\n\s*/) : [text];
   return requests.flatMap((json) => {

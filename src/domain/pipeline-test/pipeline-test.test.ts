@@ -101,14 +101,14 @@ describe("the harness", () => {
     [`${LINES}, env: {OPERATORS: "[{type: filter, expr: env('HTTP_PROXY')}]", HTTP_PROXY: a}`, "cannot set HTTP_PROXY"],
     [`${LINES}, env: {OPERATORS: "\${OPERATORS}"}`, "refers to itself"],
     [`${LINES}, env: {OPERATORS: "\${env:UNSET}"}`, "env: {UNSET: VALUE}"],
-  ])("refuses %s", (fields, message) => expect(() => prepare(fields)).toThrow(message));
+  ])("refuses to run a test with %s", (fields, message) => expect(() => prepare(fields)).toThrow(message));
 
   test.each([
     ["$1 $$1 $${A}", "$$1 $$1 $${A}"],
     ["${env:${A}}-${env:UNSET:-x}", "$$-x"],
     ["${B}{file:a}", "$${file:a}"],
     ["${yaml:[a]}", ["a"]],
-  ])("leaves no reference in %s", (text, resolved) => {
+  ])("resolves or escapes every reference in %s", (text, resolved) => {
     expect(resolveReferences(text, { env: { A: "B", B: "$" } }, "a")).toEqual(resolved);
   });
 });
@@ -130,7 +130,9 @@ test.each([
   [[1], [1, 2], false],
   [{ $contains: "undefined" }, undefined, false],
   [{ $matches: "^5" }, 503, true],
-])("pattern %j against %j is %s", (pattern, actual, result) => expect(matches(pattern, actual)).toBe(result));
+])("matching the pattern %j against %j gives %s", (pattern, actual, result) =>
+  expect(matches(pattern, actual)).toBe(result),
+);
 
 test("each pattern needs its own record, whatever their order", () => {
   expect(assign([{}, { a: 1 }], [{ a: 1 }, { a: 2 }]).size).toBe(2);

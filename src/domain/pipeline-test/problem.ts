@@ -1,11 +1,11 @@
-/** What goes wrong in a pipeline test. Paths are relative to the test, and lead to its line. */
+/** Failures and errors of a pipeline test. Paths are relative to the test, and are used to find the line to report. */
 import { closest } from "../config/closest.ts";
 import type { Path } from "../gitops/parse/yaml-convert.ts";
 
 /** Each line of `diff` starts with `- `, `+ ` or two spaces. */
 export type Problem = { path: Path; message: string; diff?: string[] };
 
-/** The test cannot give a verdict. */
+/** Thrown when a test cannot be run or evaluated, as opposed to a test that fails. */
 export class CannotTest extends Error {
   override readonly name = "CannotTest";
   readonly path: Path;

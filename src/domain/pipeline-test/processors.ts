@@ -25,7 +25,7 @@ import { groupByTrace, stalenessRules, tailSampling } from "./timers.ts";
 /** `inTest` runs under the ID `runsAs`. Without that ID, the processor is left out. */
 export type Processor = Replacement & { runsAs?: string };
 
-/** A component's settings with the test's values. */
+/** A component's settings, with references resolved from the test's `env` and `providers`. */
 export function settingsOf({ config }: Graph, spec: TestSpec, kind: string, id: string): PlainMap {
   const written = valueAt(config, [`${kind}s`, id]) as Plain | undefined;
   if (written === undefined) throw new CannotTest(`${kind} ${id} is in a pipeline, but is not defined`);

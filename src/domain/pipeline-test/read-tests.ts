@@ -10,7 +10,7 @@ import { matcherProblems } from "./match.ts";
 import type { Problem } from "./problem.ts";
 import { SIGNALS, testFileSchema, type Input, type TestSpec } from "./test-schema.ts";
 
-/** `spec` includes the file's settings. */
+/** `spec` includes the shared settings from the top of the file. */
 export type PipelineTest = { spec: TestSpec; locate: (path: Path) => Position };
 type FileError = Position & { message: string; hint?: string };
 type Read = { tests: PipelineTest[]; errors: FileError[] };
@@ -51,7 +51,7 @@ function readDocument(document: SourceDocument, typed: unknown): Read {
   return { tests, errors };
 }
 
-/** One line often holds several fields, so the message names its own. */
+/** Prefixes the message with the field's name, because one line often has several fields. */
 function errorOf(finding: Finding, document: SourceDocument): FileError {
   const { path, at, message } = finding;
   const field = path.findLast((it) => typeof it === "string") ?? "the file";

@@ -1,4 +1,4 @@
-/** What is lost when a test's requests go to an OTLP receiver of our own instead of the configured one. */
+/** Describes how a test differs from a host because its requests go to a substitute OTLP receiver. */
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { typeOf } from "./components.ts";
 import type { Feed, Graph } from "./graph.ts";
@@ -18,7 +18,7 @@ const TRANSPORT = harmless(
   "it says how clients connect, and the input is what arrives",
 );
 
-/** `downstream` holds the settings of the components that the feed reaches. */
+/** `downstream` contains the settings of the components that the feed reaches. */
 export function receiverReplacements(graph: Graph, spec: TestSpec, feed: Feed, downstream: Plain): Replacement[] {
   const { receiver: id } = feed;
   const isConnector = graph.connectors.has(id);

@@ -15,7 +15,10 @@ import { durationText, MILLISECOND, timeText } from "./times.ts";
 export type Records = Record<Signal, PlainMap[]>;
 /** By exporter ID. */
 export type Output = ReadonlyMap<string, Records>;
-/** So that runs can be compared, a time during the run reads `now`, and a scope of its version reads `collector`. */
+/**
+ * Makes runs comparable: a timestamp during the run becomes `now`, and a scope version equal to `version` becomes
+ * `collector`.
+ */
 type RunFacts = { fromMs: number; toMs: number; version: string };
 
 type Draft = Record<string, Plain | undefined>;

@@ -16,7 +16,7 @@ const VARIABLE = /^(?:env:)?([A-Za-z_]\w*)(?::-(.*))?$/s;
 const MAX_LOOKUPS = 1000;
 /** Only the collector knows whether a setting takes `5` as a number or as text, so such values stay variables. */
 const SCALAR = /^[\w.+~-]*$/;
-/** The key that marks such a value. No YAML key is encoded like this. */
+/** The key that marks a value whose type the collector must decide. No YAML key is encoded like this. */
 const UNTYPED = '="untyped"';
 
 /** The result has each dollar sign escaped. `owner` names the component in errors. Throws CannotTest. */
@@ -80,7 +80,7 @@ export function scalarOf(value: unknown): string | undefined {
 export const isSetTo = (value: unknown, wanted: boolean): boolean =>
   value === wanted || valueAt(value, [UNTYPED]) === String(wanted);
 
-/** Turns the values whose type the collector decides into variables of our own. */
+/** Passes untyped values through generated environment variables, so that the collector decides their type. */
 export function withVariables(resolved: Plain): { config: Plain; env: Record<string, string> } {
   const env = new Map<string, string>();
   const visit = (value: Plain): Plain => {

@@ -19,7 +19,7 @@ export type Replacement = {
   onHost: PlainMap;
   inTest: PlainMap;
   rules: Rules;
-  /** Why no input depends on any setting without a rule. */
+  /** If set, settings without a rule get no note. The text gives the reason why they are harmless. */
   otherwise?: string;
 };
 
@@ -36,7 +36,7 @@ export function notesOf({ owner, onHost, inTest, rules, otherwise }: Replacement
   });
 }
 
-/** One reason for several settings, whose names are separated by white space. */
+/** Marks several settings as harmless for the same reason. `keys` is a list of names separated by whitespace. */
 export const harmless = (keys: string, reason: string): Rules =>
   Object.fromEntries(
     keys

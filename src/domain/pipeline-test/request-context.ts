@@ -28,7 +28,7 @@ export function metadataOf(graph: Graph, spec: TestSpec, feed: Feed): { keep: st
   const servers = feed.headers === undefined ? [] : serversOf(graph, spec, feed.receiver);
   const keeps = ([, server]: [string, Plain]): boolean => {
     const value = mapAt(server)["include_metadata"] ?? false;
-    // Text is a reference that the test gives no value.
+    // A string here is an unresolved reference, and resolving it throws the error that names the missing value.
     return isSetTo(
       typeof value === "string" ? resolveReferences(value, spec, `receiver ${feed.receiver}`) : value,
       true,

@@ -21,7 +21,7 @@ export type Runner = {
   note: (text: string) => void;
   /** No `headers_setter` runs, so no headers are captured. */
   skipsHeaders?: boolean;
-  /** Whether it is a result, and no mistake in the input, if a span metrics connector ignores all spans. */
+  /** If true, a span metrics connector that ignores all spans is a valid result instead of an error in the input. */
   allowsSilence?: boolean;
 };
 

@@ -12,7 +12,7 @@ import { SIGNALS } from "./test-schema.ts";
 
 const MAX_SHOWN = 20;
 
-/** Records by signal, by exporter. */
+/** Returns sorted records, keyed by exporter and then by signal. Values of the fields in `ignore` become "ignored". */
 export function snapshotOf(output: Output, ignore: readonly string[] = []): PlainMap {
   const blank = (value: Plain): Plain => {
     if (Array.isArray(value)) return value.map(blank);

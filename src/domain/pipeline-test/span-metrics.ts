@@ -1,6 +1,6 @@
 /**
- * Runs a span metrics connector alone. It gets all spans in one request, so one of its flushes holds the whole result,
- * whenever its timer fires.
+ * Runs a span metrics connector alone. It gets all spans in one request, so one of its flushes contains the whole
+ * result, whenever its timer fires.
  */
 import type { Graph } from "./graph.ts";
 import { otlpEntry, type Harness } from "./harness.ts";
@@ -15,7 +15,7 @@ import type { TestSpec } from "./test-schema.ts";
 export const yieldsMetrics = (spans: readonly Payload[]): boolean =>
   spans.flatMap((it) => recordsOf(it)).some((span) => "service.name" in mapAt(span, "resource"));
 
-/** The result is flush number `flushes`. */
+/** `flushes` is how many of the connector's flushes the caller must wait for. The last of them has the result. */
 export function spanMetricsHarness(
   graph: Graph,
   spec: TestSpec,

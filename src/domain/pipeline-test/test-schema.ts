@@ -1,7 +1,7 @@
 /** The format of a file of pipeline tests. The schemas are built on demand, so other commands do not pay for them. */
 import { z } from "zod";
 
-/** Every release skips what is below `samples/`, except `samples/agents`. */
+/** Tests live under `samples/`, because every server release ignores that folder, except for `samples/agents`. */
 export const TESTS_FOLDER = "samples/tests";
 
 export const SIGNALS = ["logs", "spans", "metrics"] as const;
@@ -87,7 +87,7 @@ const input = ({ logs, spans, metrics }: ShortForms) =>
     file: text().describe("The path that `lines` appear to come from."),
   });
 
-/** Each field of a pattern can hold a matcher, so only the names are checked here. */
+/** Each field of a pattern can contain a matcher, so only the names are checked here. */
 function patternOf(form: z.ZodObject<Record<string, z.ZodOptional<z.ZodType>>>, more: readonly string[]) {
   const described = Object.entries(form.shape).map(([name, it]) => [name, it.unwrap().description ?? ""] as const);
   const all = [...described, ...more.map((name) => [name, "As a snapshot shows it."] as const)];

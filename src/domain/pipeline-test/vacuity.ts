@@ -1,4 +1,4 @@
-/** Finds expectations that would hold whatever the processors do. */
+/** Finds expectations that would pass whatever the processors do. */
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { normalized, placesOf } from "./expectations.ts";
 import { reachable, type Feed, type Graph, type Pipeline } from "./graph.ts";
@@ -66,7 +66,10 @@ function requireSentText(
   }
 }
 
-/** These are only warnings, because a pattern may describe a record as the processors would change it. */
+/**
+ * Finds excluded patterns that match no record at all. These are only warnings, because a pattern may describe a record
+ * after processing.
+ */
 export function unmatchedExclusions({ expect = {} }: TestSpec, feeds: readonly Feed[], output: Output): Problem[] {
   const seen = [sortedRecords(feeds.flatMap((it) => it.payloads)), ...output.values()];
   const message = "this excluded pattern matches no input record either. Check its spelling.";

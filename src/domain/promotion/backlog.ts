@@ -17,14 +17,14 @@ export type BacklogFacts = {
   nowMs: number;
 };
 
-/** Null: the follower waits for nothing. */
+/** Returns null if the follower is not waiting. */
 export function advanceBacklog(before: Backlog | null, facts: BacklogFacts): Backlog | null {
   if (facts.hasStarted || isSettled(facts.follower)) return null;
   if (before === null) return { sinceMs: facts.nowMs, restarts: 0 };
   return facts.isRestarted ? { ...before, restarts: before.restarts + 1 } : before;
 }
 
-/** The grace period. A few quick corrections, or a burst of commits, end without anyone's help. */
+/** A wait is overdue only after both limits are reached, so that a short burst of commits notifies no one. */
 const GRACE = { restarts: 3, soaks: 2 };
 
 export const isOverdue = ({ sinceMs, restarts }: Backlog, { soakMs }: Follows, nowMs: number): boolean =>

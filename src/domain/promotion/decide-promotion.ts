@@ -17,7 +17,7 @@ import { areHostsMissing, hasRelease, toleranceLeft, type LeaderHealth, type Soa
 
 export type FollowerRollout = {
   commit: string;
-  /** Null: it brings no new version. */
+  /** Null if the rollout does not change the version. */
   release: Release | null;
   hasStarted: boolean;
 };
@@ -45,14 +45,15 @@ export function decidePromotion(stored: Promotion | null, facts: PromotionFacts)
   const stops = stopsOf(facts);
   const stop = stops.find(({ id }) => before.override === null || !before.stops.includes(id));
   if (stop !== undefined) {
-    // A stop of a later change does not invalidate the soak that this one has completed.
+    // If the leader was stopped on a later change, this rollout's completed soak stays valid.
     const isLater = stops.every(({ fleet, n }) => fleet === leader.name && n > (before.passedWith ?? n));
     const passedWith = isLater ? before.passedWith : null;
     return { ...blank, status: "leader_stopped", reason: stop.reason, stops: stops.map(({ id }) => id), passedWith };
   }
   if (before.override !== null) return before;
   const promoted = (passedWith: number): Promotion => {
-    // The leader may have had no part in the change, and Git may have another soak time by now.
+    // The reason names no rollout or duration: the change may not affect the leader, and the soak time may have
+    // changed.
     const reason = `fleet ${leader.name} finished its rollouts and completed the soak`;
     return { ...blank, status: "promoted", reason, passedWith };
   };
@@ -62,7 +63,9 @@ export function decidePromotion(stored: Promotion | null, facts: PromotionFacts)
   return wait === undefined ? promoted(leader.newest?.n ?? 0) : withBacklog({ ...blank, ...wait }, facts);
 }
 
-/** These two waits would end automatically, but not while the commits continue. */
+/**
+ * Marks a wait as overdue. `soaking` and `leader_rolling_out` normally end automatically, but new commits restart them.
+ */
 function withBacklog(promotion: Promotion, { backlog = null, follows, nowMs }: PromotionFacts): Promotion {
   const isOrdinary = promotion.status === "soaking" || promotion.status === "leader_rolling_out";
   if (!isOrdinary || backlog === null || !isOverdue(backlog, follows, nowMs)) return promotion;
@@ -70,7 +73,10 @@ function withBacklog(promotion: Promotion, { backlog = null, follows, nowMs }: P
   return { ...promotion, reason, overdueSinceMs: backlog.sinceMs };
 }
 
-/** Further up the chain only a stop of the same commit or version counts: the leader may have had no part in it. */
+/**
+ * Any stop in the leader counts. A stop further upstream counts only for the same commit or version, because that
+ * change may not affect the leader.
+ */
 function stopsOf({ leader, upstream, rollout }: PromotionFacts): LeaderStop[] {
   const related = upstream.filter(
     ({ newest }) =>
@@ -79,7 +85,10 @@ function stopsOf({ leader, upstream, rollout }: PromotionFacts): LeaderStop[] {
   return [stopOf(leader), ...related.map(stopOf).filter((stop) => stop?.n !== 0)].filter((stop) => stop !== null);
 }
 
-/** Once its first wave has started, the rollout's own gates watch health, and the leader may move on. */
+/**
+ * Whether a granted promotion is withdrawn. After the first wave starts, only a downgrade of the leader withdraws it,
+ * because the rollout's own gates then check health.
+ */
 function isWithdrawn(facts: PromotionFacts): boolean {
   const { rollout, leader, health, follows } = facts;
   const { release } = rollout;
@@ -93,7 +102,7 @@ type Inclusion = Pick<PromotionFacts, "leader" | "differingSetting"> & {
   soak: Pick<Soak, "releases">;
 };
 
-/** Undefined: the leader's desired state includes the rollout's change. */
+/** Returns undefined if the leader's desired state includes the rollout's change. */
 export function whyNotIncluded({ rollout: { release }, leader, soak, differingSetting }: Inclusion): Wait | undefined {
   const { name, desired } = leader;
   if (release !== null && !hasRelease([...soak.releases, ...(desired === null ? [] : [desired])], release)) {

@@ -29,14 +29,14 @@ function validate(leaders: Record<string, string | null>, debug = "{}") {
 test.each<[string, Record<string, string | null>, string[]]>([
   ["a chain", { a: null, b: "a", c: "b", d: "b" }, []],
   ["an unknown fleet", { a: "z" }, ["unknown_reference a.yaml:8"]],
-  ["itself", { a: "a" }, ["follows_cycle a.yaml:8"]],
+  ["the fleet itself", { a: "a" }, ["follows_cycle a.yaml:8"]],
   ["a cycle, reported once and not at its follower", { a: "b", b: "c", c: "d", d: "b" }, ["follows_cycle b.yaml:8"]],
-])("validation of %s", (_name, leaders, errors) => {
+])("validation gives the expected errors for follows that names %s", (_name, leaders, errors) => {
   const found = validate(leaders).issues.filter(isBlocking);
   expect(found.map(({ code, file, line }) => `${code} ${file}:${line}`)).toEqual(errors);
 });
 
-test("a fleet's place in its chain", () => {
+test("placeInChain returns a fleet's leader, upstream fleets and followers", () => {
   expect(placeInChain(fleets(validate({ a: null, b: "a", c: "b", d: "c", e: "c" })), "c")).toEqual({
     follows: { fleet: "b", soakMs: 3_600_000 },
     upstream: ["a", "b"],
@@ -44,7 +44,7 @@ test("a fleet's place in its chain", () => {
   });
 });
 
-test("a fleet is redefined by its blueprint, and not by other fleets", () => {
+test("a change to its blueprint redefines a fleet, but a new follower does not", () => {
   const before = validate({ a: null });
   expect(isRedefined(before, validate({ a: null, b: "a" }), "a")).toBe(false);
   expect(isRedefined(before, validate({ a: null }, "{verbosity: detailed}"), "a")).toBe(true);
@@ -72,7 +72,7 @@ describe("the plan of a follower", () => {
     });
   });
 
-  test("a fleet without hosts waits too, if the commit concerns it", () => {
+  test("a fleet without hosts waits for promotion only if the commit changes its definition", () => {
     expect(plan({ hosts: [], follows, isRedefined: true, newest: superseded })).toMatchObject({
       action: waits,
       good: null,
@@ -80,7 +80,7 @@ describe("the plan of a follower", () => {
     expect(plan({ hosts: [] }).action.do).toBe("nothing");
   });
 
-  test("a revert does not wait", () => {
+  test("a revert does not wait for promotion", () => {
     const good = { version: "0.161.0", config: "bb" };
     const is = { version: "0.161.0", config: "new", hasConfig: true };
     const changed = planHost("a", {

@@ -9,7 +9,7 @@ export type NewestChange = {
   n: number;
   wantedKey: string;
   commit: string;
-  /** Null: it keeps the last known good version. */
+  /** Null if the change keeps the last known good version. */
   newVersion: string | null;
   state: RolloutState;
   holds: Holds;
@@ -20,7 +20,7 @@ export type NewestChange = {
 };
 export type FleetStanding = {
   name: string;
-  /** Null: the fleet manages only the configuration. */
+  /** Null if the fleet manages only the configuration. */
   desired: Release | null;
   /** The planner has compared the applied commit and the current version choice. */
   isCompared: boolean;
@@ -31,10 +31,12 @@ export type FleetStanding = {
   newest: NewestChange | null;
   catchUpHolds: Holds;
 };
-/** `id` stays the same while the stop lasts. `n` 0: it is not about one change. */
+/**
+ * `id` stays the same while the stop lasts. `n` is the rollout's number, or 0 for a blocked fleet or a held catch-up.
+ */
 export type LeaderStop = { id: string; fleet: string; n: number; reason: string; isRollback: boolean };
 
-/** Its desired state needs no further rollout. It may still be stopped. */
+/** Whether the fleet has no rollout in progress and no change left to plan. A settled fleet may still be stopped. */
 export const isSettled = ({ changeKey, plannedKey, newest }: FleetStanding): boolean =>
   changeKey === plannedKey && (newest === null || isFinalState(newest.state));
 
@@ -64,7 +66,7 @@ function stopOfChange(fleet: FleetStanding): LeaderStop | null {
   if (ending === "abort" || ending === "rollback")
     return stop(`${ending} ${newest.endedBy?.at ?? ""}`, ending === "abort" ? "was aborted" : "was rolled back");
   if (state === "failed") return stop(`failed ${newest.finishedMs ?? 0}`, "failed");
-  // A late approval says nothing against the change, and neither does an ordinary wait for promotion.
+  // An approval timeout or an ordinary wait for promotion is not a stop, because neither suggests a bad change.
   const own = withoutHold(newest.holds, "approval_timeout");
   const holds = promotion?.status === "leader_stopped" ? own : withoutHold(own, "promotion");
   return heldBy(holds).length === 0 ? null : stop(idOf(holds), `is on hold (${describeHolds(holds)})`);

@@ -4,12 +4,12 @@
  */
 import type { SettingChange, Settings } from "../rollout/plan/config-changes.ts";
 
-/** Values are digests; null: the setting is absent. */
+/** `follower` and `leader` are digests of the setting's value, or null if the setting is absent. */
 export type Pin = { path: string; follower: string | null; leader: string | null };
 
 const MAX_PINS = 500;
 
-/** `leader`: samples of its desired configurations. A change that was pinned before keeps its pin. */
+/** `leader` contains samples of the leader's desired configurations. A change that was pinned before keeps its pin. */
 export function pinSettings(
   before: readonly Pin[],
   changes: readonly SettingChange[],

@@ -60,17 +60,17 @@ const decide = (before: Promotion | null, change: Partial<PromotionFacts> = {}):
   decidePromotion(before, { ...FACTS, ...change });
 type Case = [name: string, change: Partial<PromotionFacts>, status: PromotionStatus];
 
-describe("a rollout that waits", () => {
+describe("a rollout that waits for promotion", () => {
   const ahead = staging({}, { desired: release("3.0.0") });
   test.each<Case>([
     ["the soak is over", {}, "promoted"],
-    ["it is not", { nowMs: 1_099 }, "soaking"],
+    ["the soak is not over", { nowMs: 1_099 }, "soaking"],
     ["staging never needed a rollout", { leader: staging({}, { newest: null }) }, "promoted"],
     ["a fleet is not planned yet", { isCurrent: false }, "checking"],
     ["staging is rolling out", { leader: staging({ state: "baking" }) }, "leader_rolling_out"],
     ["staging's next change is queued", { leader: staging({}, { changeKey: "next" }) }, "leader_rolling_out"],
     ["staging waits for its own leader", { leader: staging(waitsWith("soaking")) }, "leader_rolling_out"],
-    ["that leader is stopped", { leader: staging(waitsWith("leader_stopped")) }, "leader_stopped"],
+    ["staging's own leader is stopped", { leader: staging(waitsWith("leader_stopped")) }, "leader_stopped"],
     [
       "an approval is late",
       { leader: staging({ ...PAUSED, holds: { approval_timeout: entry } }) },
@@ -80,7 +80,11 @@ describe("a rollout that waits", () => {
     ["staging failed", { leader: staging({ state: "failed" }) }, "leader_stopped"],
     ["staging was aborted", { leader: staging({ state: "aborted", ending: "abort" }) }, "leader_stopped"],
     ["staging was rolled back", { leader: staging(ROLLED_BACK) }, "leader_stopped"],
-    ["and its successor is not planned", { leader: staging(ROLLED_BACK, { changeKey: "next" }) }, "leader_stopped"],
+    [
+      "staging was rolled back and its next change is not planned",
+      { leader: staging(ROLLED_BACK, { changeKey: "next" }) },
+      "leader_stopped",
+    ],
     ["a stopped change was reverted in Git", { leader: staging({ ...ROLLED_BACK, wantedKey: "old" }) }, "promoted"],
     [
       "staging's catch-up is on hold",
@@ -91,13 +95,13 @@ describe("a rollout that waits", () => {
     ["staging has an older version", { leader: staging({}, { desired: release("1.0.0") }) }, "version_differs"],
     ["staging has no version", { leader: staging({}, { desired: null }) }, "version_differs"],
     [
-      "another distribution",
+      "staging has another distribution",
       { leader: staging({}, { desired: { distribution: "k8s", version: "2.0.0" } }) },
       "version_differs",
     ],
     ["staging skipped the version", { leader: ahead }, "version_differs"],
     [
-      "staging soaked it and moved on",
+      "staging soaked the version and moved on",
       { leader: ahead, soak: { ...FACTS.soak, releases: [release("2.0.0")] } },
       "promoted",
     ],
@@ -105,30 +109,34 @@ describe("a rollout that waits", () => {
     ["staging alone got a fix", { differingSetting: "exporters.otlp" }, "setting_differs"],
     ["staging has no connected host", { health: OFFLINE }, "no_evidence"],
     ["a host is unhealthy", { health: SICK }, "leader_unhealthy"],
-    ["which is tolerated", { health: SICK, follows: { ...follows, maxUnhealthy: { count: 1 } } }, "promoted"],
+    [
+      "an unhealthy host is within maxUnhealthy",
+      { health: SICK, follows: { ...follows, maxUnhealthy: { count: 1 } } },
+      "promoted",
+    ],
     [
       "the same commit was rolled back further up",
       { upstream: [staging({ ...ROLLED_BACK, newVersion: null }, { name: "dev" })] },
       "leader_stopped",
     ],
     [
-      "or the same version",
+      "the same version was rolled back further up",
       { upstream: [staging({ ...ROLLED_BACK, commit: "d" }, { name: "dev" })] },
       "leader_stopped",
     ],
     [
-      "or something else",
+      "an unrelated change was rolled back further up",
       { upstream: [staging({ ...ROLLED_BACK, commit: "d", newVersion: null }, { name: "dev" })] },
       "promoted",
     ],
-  ])("%s", (_name, change, status) => {
+  ])("has the expected status when %s", (_name, change, status) => {
     const decided = decide(null, change);
     expect(decided.status).toBe(status);
     expect(holdOf(decided, "now") === undefined).toBe(status === "promoted");
     expect(decide(decided, change)).toEqual(decided);
   });
 
-  test("knows when the soak ends", () => {
+  test("reports when the soak ends", () => {
     expect(decide(null, { nowMs: 1_050 }).untilMs).toBe(1_100);
   });
 });
@@ -141,7 +149,7 @@ describe("a rollout that was promoted", () => {
     ["staging moves on", { leader: staging({ n: 5, state: "running" }, { desired: release("3.0.0") }) }, "promoted"],
     ["staging goes offline", { health: OFFLINE }, "promoted"],
     ["staging turns unhealthy before the first wave", { health: SICK }, "leader_unhealthy"],
-    ["or after it", { health: SICK, rollout: started }, "promoted"],
+    ["staging turns unhealthy after the first wave has started", { health: SICK, rollout: started }, "promoted"],
     ["staging is rolled back", { leader: staging(ROLLED_BACK), rollout: started }, "leader_stopped"],
     [
       "staging's version is reverted",
@@ -149,14 +157,14 @@ describe("a rollout that was promoted", () => {
       "version_differs",
     ],
     ["it follows another fleet now", { ...fresh, leader: staging({}, { name: "qa" }) }, "soaking"],
-  ])("%s", (_name, change, status) => {
+  ])("has the expected status when %s", (_name, change, status) => {
     expect(decide(promoted, change).status).toBe(status);
   });
 
   test.each([
     [4, "soaking"],
     [5, "promoted"],
-  ])("after a stop of staging/%i has ended, it is %s", (n, status) => {
+  ])("after a stop of staging/%i has ended, its status is %s", (n, status) => {
     const held = decide(promoted, { leader: staging({ ...PAUSED, n }) });
     expect([held.status, decide(held, fresh).status]).toEqual(["leader_stopped", status]);
   });
@@ -186,14 +194,18 @@ describe("the soak clock", () => {
   const tolerant = { ...follows, maxUnhealthy: { count: 1 } };
   test.each<[string, Step[], number | null]>([
     ["starts at the success, if that was before the first check", [[5_000]], 1_000],
-    ["or when the first host got the state", [[5_000, { health: { ...HEALTHY, sinceMs: 4_000 } }]], 4_000],
+    [
+      "starts when the first host got the state, if that was later",
+      [[5_000, { health: { ...HEALTHY, sinceMs: 4_000 } }]],
+      4_000,
+    ],
     ["does not count time without hosts before its start", [[1_000, { health: OFFLINE }], [5_000]], 5_000],
     [
-      "stands while all hosts are offline",
+      "pauses while all hosts are offline",
       [[1_000], [1_030, { health: OFFLINE }], [1_040, { health: OFFLINE }], [1_070]],
       1_040,
     ],
-    ["stands during a later rollout", [[1_000], [1_030, later("running")], [1_070, later("succeeded")]], 1_040],
+    ["pauses during a later rollout", [[1_000], [1_030, later("running")], [1_070, later("succeeded")]], 1_040],
     ["is off while a host is unhealthy", [[1_000], [1_030, { health: SICK }]], null],
     ["restarts after the recovery", [[1_000], [1_030, { health: SICK }], [1_070]], 1_070],
     [
@@ -202,7 +214,7 @@ describe("the soak clock", () => {
       1_050,
     ],
     [
-      "tolerates as many as configured",
+      "tolerates as many restarts as maxUnhealthy allows",
       [[1_070, { follows: tolerant, health: { ...HEALTHY, restartsMs: [1_050, 1_020] } }]],
       1_020,
     ],
@@ -225,9 +237,13 @@ describe("the soak clock", () => {
   ];
   test.each<[string, Step[], string[]]>([
     ["remembers a version that soaked", [[1_100], movedTo("3.0.0")], ["2.0.0"]],
-    ["but none that was replaced earlier", [[1_099], movedTo("3.0.0")], []],
-    ["or reverted", [[1_100], movedTo("1.0.0"), movedTo("3.0.0")], []],
-    ["or rolled back", [[1_100], [1_200, { leader: staging(ROLLED_BACK) }], movedTo("3.0.0")], []],
+    ["does not remember a version that was replaced before its soak ended", [[1_099], movedTo("3.0.0")], []],
+    ["forgets a version that was reverted", [[1_100], movedTo("1.0.0"), movedTo("3.0.0")], []],
+    [
+      "forgets a version that was rolled back",
+      [[1_100], [1_200, { leader: staging(ROLLED_BACK) }], movedTo("3.0.0")],
+      [],
+    ],
   ])("%s", (_name, steps, versions) => {
     expect(run(steps)?.releases.map(({ version }) => version)).toEqual(versions);
   });
@@ -242,7 +258,7 @@ describe("pinned settings", () => {
     ["staging changes another setting", { size: 20, timeout: 1 }, null],
     ["staging changes it again", { size: 10 }, "processors.batch.size"],
     ["staging removes it", {}, "processors.batch.size"],
-  ])("%s", (_name, batch, differing) => {
+  ])("differ only if staging changed the pinned value: %s", (_name, batch, differing) => {
     expect(differingSetting(pins, [of(batch)])).toBe(differing);
   });
 

@@ -22,14 +22,14 @@ export type Promotion = {
   untilMs: number | null;
   /** IDs of the stops that hold the rollout, or that its override has accepted. */
   stops: string[];
-  /** The leader's newest rollout when the soak ended. Null: it has not ended. */
+  /** The number of the leader's newest rollout when the soak ended. Null until the soak has ended. */
   passedWith: number | null;
   override: HoldEntry | null;
-  /** Set while newer changes keep restarting the wait: when the first of them began to wait. */
+  /** When the wait first began. Set only while newer changes keep restarting it. */
   overdueSinceMs?: number;
 };
 
-/** Null: the rollout does not wait. */
+/** What a rollout waits for in each status. Null if it does not wait. */
 const WAITS_FOR: Record<PromotionStatus, NonNullable<HoldEntry["waitsFor"]> | null> = {
   checking: "server",
   leader_rolling_out: "host",
@@ -53,7 +53,10 @@ export const unchecked = (leader: string): Promotion => ({
   override: null,
 });
 
-/** `current`: the hold that the rollout has. Its time stays while the rollout waits for the same kind of thing. */
+/**
+ * The hold for a promotion, or undefined if there is none. The timestamp of `current` is kept if `waitsFor` is
+ * unchanged.
+ */
 export function holdOf({ status, reason, untilMs }: Promotion, at: string, current?: HoldEntry): HoldEntry | undefined {
   const waitsFor = WAITS_FOR[status];
   if (waitsFor === null) return undefined;
@@ -66,7 +69,7 @@ export const firstHold = (leader: string, at: string): Holds => ({
   promotion: { at, by: "system", reason: unchecked(leader).reason, waitsFor: "server" },
 });
 
-/** Accepts what the rollout waits for now, including the stops that the operator has seen. */
+/** Records an operator's `promote`, which skips the current wait and accepts the stops that are known now. */
 export const overridden = ({ overdueSinceMs: _over, ...before }: Promotion, override: HoldEntry): Promotion => ({
   ...before,
   status: "overridden",
@@ -75,11 +78,11 @@ export const overridden = ({ overdueSinceMs: _over, ...before }: Promotion, over
   override,
 });
 
-/** What a rollout waits for if only its promotion holds it. */
+/** Returns the promotion hold if it is the rollout's only hold. */
 export const promotionWait = (holds: Holds): HoldEntry | undefined =>
   Object.keys(holds).length === 1 ? holds.promotion : undefined;
 
-/** What ends the wait that this hold stands for. */
+/** Describes the event that will lift a promotion hold, with its time if known. */
 export function nextOfWait({ waitsFor, untilMs }: HoldEntry): { what: string; atMs: number | null } {
   if (untilMs !== undefined) return { what: "the soak ends and the rollout continues", atMs: untilMs };
   const operator = waitsFor === "person" ? ", or an operator promotes or aborts the rollout" : "";

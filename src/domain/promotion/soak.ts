@@ -10,17 +10,19 @@ export type LeaderHealth = {
   unhealthy: number;
   /** Hosts whose latest report shows a stall, and updated hosts that are offline or have gone quiet. */
   missing?: number;
-  /** Since when the first of the healthy ones has run that state. */
+  /** The earliest time at which one of the healthy hosts reached the desired state. */
   sinceMs: number | null;
-  /** When healthy ones last recovered or restarted, other than for an update. Newest first. */
+  /** When the healthy hosts last recovered or restarted, other than for an update. Newest first. */
   restartsMs: readonly number[];
 };
 export type Soak = {
-  /** The leader's change that `stateFromMs` is about. */
+  /** The key of the leader's change to which `stateFromMs` refers. */
   leaderKey: string | null;
-  /** Start of the soak of the leader's present state. Null: it has not started. */
+  /** When the leader's current state began to soak. Null if it has not begun. */
   stateFromMs: number | null;
-  /** The same for the follower's change. It is earlier if the leader got another change meanwhile. */
+  /**
+   * When the follower's change began to soak in the leader. Earlier than `stateFromMs` if the leader has changed since.
+   */
   changeFromMs: number | null;
   /** When the soak timers were paused. */
   pausedMs: number | null;
@@ -38,14 +40,14 @@ export type Observation = {
 
 const KEPT_RELEASES = 20;
 
-/** How many more hosts may be unhealthy; negative: too many are. */
+/** How many more hosts may become unhealthy. Negative if the limit is already exceeded. */
 export const toleranceLeft = ({ healthy, unhealthy }: LeaderHealth, maxUnhealthy: Share): number =>
   allowDown(maxUnhealthy, healthy + unhealthy) - unhealthy;
 
 export const areHostsMissing = ({ healthy, unhealthy, missing = 0 }: LeaderHealth, maxUnhealthy: Share): boolean =>
   missing > allowDown(maxUnhealthy, healthy + unhealthy + missing);
 
-/** `before` null: the leader was never observed, so the time that its hosts report counts. */
+/** `before` is null on the first observation. The soak is then backdated to when the leader reached its state. */
 export function advanceSoak(before: Soak | null, seen: Observation): Soak {
   const { follows, leader, health, hasChange, nowMs } = seen;
   const releases = standingReleases(before?.releases ?? [], leader);
@@ -73,7 +75,7 @@ export function advanceSoak(before: Soak | null, seen: Observation): Soak {
 export const hasRelease = (releases: readonly Release[], { distribution, version }: Release): boolean =>
   releases.some((one) => one.distribution === distribution && one.version === version);
 
-/** A leader that went back from a release no longer vouches for it. */
+/** Drops the soaked releases that the leader has since rolled back or downgraded from. */
 function standingReleases(releases: readonly Release[], leader: FleetStanding): Release[] {
   const rolledBack = stopOf(leader)?.isRollback === true ? leader.newest?.newVersion : null;
   const { desired } = leader;

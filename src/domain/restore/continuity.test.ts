@@ -8,7 +8,7 @@ test.each<[string, number, boolean, boolean | null]>([
   ["a connection from before the outage", 50, true, null],
   ["the next message of an agent without heartbeats", 51, false, null],
   ["a lost report of an agent without heartbeats", 52, false, false],
-])("continuity of %s", (_, first, sendsHeartbeats, expected) => {
+])("isContinuous classifies %s", (_, first, sendsHeartbeats, expected) => {
   expect(isContinuous({ stored: 50, first, sendsHeartbeats })).toBe(expected);
 });
 
@@ -20,6 +20,6 @@ test.each<[string, number, number, number, boolean]>([
   ["a restore lost minutes", 99, 0, 99, false],
   ["most have restarted", 99, 10, 0, false],
   ["all were compared", 100, 0, 100, true],
-])("of 100 agents, %s", (_, compared, continuous, skipped, expected) => {
+])("isComparisonEnough decides correctly for 100 agents when %s", (_, compared, continuous, skipped, expected) => {
   expect(isComparisonEnough({ agents: 100, compared, continuous, skipped })).toBe(expected);
 });

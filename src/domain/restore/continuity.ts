@@ -12,10 +12,13 @@ export function isContinuous({ stored, first, sendsHeartbeats }: Return): boolea
   return first === stored + 1 && sendsHeartbeats ? true : null;
 }
 
-/** `agents`: all that were connected before the outage. The other counts are parts of it. */
+/** `agents` counts the agents that were connected before the outage. The other fields count subsets of them. */
 export type Progress = { agents: number; compared: number; continuous: number; skipped: number };
 
-/** A crash loses the last two seconds of heartbeats, and those that went into a dead connection. */
+/**
+ * Some gaps are tolerated, because a crash also loses heartbeats: the last two seconds, and any sent on a dead
+ * connection.
+ */
 const CONTINUOUS_PER_SKIPPED = 5;
 
 export const isComparisonEnough = ({ agents, compared, continuous, skipped }: Progress): boolean =>

@@ -1,7 +1,10 @@
 /** What operators read about a restore, in holds, the web UI, `explain` and `doctor`. */
 import type { RolloutState } from "../rollout/phases.ts";
 
-/** `checking`: after an outage. `suspected`: some fleets are held. `detected`: all are. `announced`: by `after-restore`. */
+/**
+ * `checking`: hosts are being compared after an outage. `suspected`: some fleets are paused. `detected`: all fleets are
+ * paused. `announced`: an operator ran `after-restore`.
+ */
 export const RESTORE_STATES = ["checking", "suspected", "detected", "announced"] as const;
 export type RestoreState = (typeof RESTORE_STATES)[number];
 export type RestoreNotice = { state: RestoreState; message: string; action: string };
@@ -18,7 +21,7 @@ export const RESTORE_ACTIONS: Record<RestoreState, string> = {
 };
 
 export type RestoreFacts = {
-  /** The reason for the installation-wide hold. */
+  /** Why the whole installation is paused, or null if it is not. */
   reason: string | null;
   signs: readonly { fleet: string; detail: string }[];
   isChecking: boolean;
@@ -44,7 +47,10 @@ export function restoreNotice({ reason, signs, isChecking }: RestoreFacts): Rest
   return notice("checking", "After an outage, offers wait until hosts and depots are compared with the database.");
 }
 
-/** Whether the check after an outage is what delays this rollout. `isChecking`: it stops all offers now. */
+/**
+ * Whether the check after an outage is what delays this rollout. `isChecking` is true while that check stops all
+ * offers.
+ */
 export const isDelayedByCheck = (state: RolloutState, isChecking: boolean): boolean =>
   isChecking && (state === "running" || state === "rolling_back");
 
@@ -57,7 +63,7 @@ export const restoreAdvice = (reason: string, lifting: string): string =>
     ? `check that this change was not stopped after the backup; then ${lifting}`
     : `if the database was restored, ${ANNOUNCE}; otherwise ${lifting}`;
 
-/** For callers who may not see every fleet: the evidence names hosts. */
+/** Removes the evidence, which names hosts, for users who may not see every fleet. */
 export const withoutEvidence = (it: RestoreNotice): RestoreNotice =>
   it.state === "suspected" || it.state === "detected"
     ? { ...it, message: "Rollouts were paused because the database may have been restored." }

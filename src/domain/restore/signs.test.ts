@@ -19,7 +19,7 @@ test.each<[string, Partial<AgentState>, Sign["kind"] | undefined]>([
   ["a configuration was applied and rolled back", { sequence: 58, startNanos: "20" }, "restart"],
   ["the offered version was rolled back", attempt("3", "2"), "update"],
   ["a later version was rolled back to the offered one", attempt("4", "3"), "update"],
-])("%s", (_, after, kind) => {
+])("findSign gives the expected sign of a restore, or none, when %s", (_, after, kind) => {
   expect(findSign("web-1", BEFORE, { ...BEFORE, sequence: 51, ...after }, EXPECTED)?.kind).toBe(kind);
 });
 
@@ -31,7 +31,7 @@ test.each<[Sign["kind"][], number, boolean]>([
   [["restart"], 1, false],
   [["restart", "restart"], 4, true],
   [["config", "restart", "restart"], 100, false],
-])("signs %j among %i hosts hold the installation: %s", (kinds, hosts, isHeld) => {
+])("whether the signs %j among %i hosts pause the installation is %s", (kinds, hosts, isHeld) => {
   expect(installationEvidence(findings(kinds, hosts, false), ["a"]) !== undefined).toBe(isHeld);
   expect(installationEvidence(findings(kinds, hosts, true), ["a"])).toBeUndefined();
   expect(installationEvidence(findings(kinds, hosts, false), ["a", "b"])).toBeUndefined();
@@ -43,20 +43,23 @@ test.each<[Sign["kind"][], number, boolean, string]>([
   [["config"], 9, true, "everything"],
   [["restart"], 9, true, "rollouts"],
   [["restart", "restart"], 4, true, "everything"],
-])("signs %j among a fleet's %i hosts (limited: %s) hold %s", (kinds, hosts, isLimited, held) => {
+])("signs %j among a fleet's %i hosts (limited token: %s) pause %s", (kinds, hosts, isLimited, held) => {
   expect(["a", "b"].map((fleet) => fleetPauseScope(findings(kinds, hosts, isLimited), fleet))).toEqual([held, "none"]);
 });
 
 test.each<[boolean, string]>([
   [false, "everything"],
   [true, "rollouts"],
-])("a sign in another fleet (limited: %s) makes one host hold %s, and no third fleet", (isLimited, held) => {
-  const both = [findings(["config"], 9, false), findings(["update"], 9, isLimited, "b")];
-  const all = { signs: both.flatMap((it) => it.signs), groups: both.flatMap((it) => it.groups) };
-  expect(["a", "b", "c"].map((fleet) => fleetPauseScope(all, fleet))).toEqual([held, "everything", "none"]);
-  expect(installationEvidence(all, ["a", "b"]) === undefined).toBe(isLimited);
-  expect(installationEvidence(all, ["a", "b", "c"])).toBeUndefined();
-});
+])(
+  "with a sign in a second fleet (limited token: %s), one host's sign pauses %s in its fleet, and nothing in a third",
+  (isLimited, held) => {
+    const both = [findings(["config"], 9, false), findings(["update"], 9, isLimited, "b")];
+    const all = { signs: both.flatMap((it) => it.signs), groups: both.flatMap((it) => it.groups) };
+    expect(["a", "b", "c"].map((fleet) => fleetPauseScope(all, fleet))).toEqual([held, "everything", "none"]);
+    expect(installationEvidence(all, ["a", "b"]) === undefined).toBe(isLimited);
+    expect(installationEvidence(all, ["a", "b", "c"])).toBeUndefined();
+  },
+);
 
 function findings(kinds: Sign["kind"][], hosts: number, isLimited: boolean, fleet = "a") {
   const signs = kinds.map((kind) => ({ fleets: [fleet], isLimited, kind, detail: kind }));

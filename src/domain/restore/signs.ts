@@ -6,19 +6,22 @@ import { plural } from "../plural.ts";
 
 /** An agent before or after an outage. */
 export type AgentState = {
-  /** Before: the last sequence number stored. After: the first one of its connection. */
+  /** Before the outage, the last stored sequence number. After it, the first sequence number on the new connection. */
   sequence: number;
   healthy: boolean;
   startNanos: string;
-  /** Hexadecimal. Null for an updater. */
+  /** The configuration hash in hexadecimal. Null for an updater. */
   config: string | null;
   attempt: { version: string; from: string; startNanos: string } | null;
 };
-/** What a host can have without a lost offer. `versions`: it may start an update to them. `origins`: or from them. */
+/**
+ * The host states that the database can explain: configuration hashes, versions that an update may go to (`versions`),
+ * and versions that it may start from (`origins`).
+ */
 export type Expected = { configs: readonly string[]; versions: readonly string[]; origins: readonly string[] };
 /**
- * `restart` is weaker than the first two: it is all that remains of a configuration that was applied and rolled back.
- * `gap` stands for a whole fleet; see `fleetsWithGaps`.
+ * Evidence of a restore. `config` and `update` are strong. `restart` is weak, but is the only trace of a configuration
+ * that was applied and rolled back. `gap` applies to a whole fleet; see `fleetsWithGaps`.
  */
 export type Sign = { kind: "config" | "update" | "restart" | "gap"; detail: string };
 
@@ -47,7 +50,10 @@ export function findSign(host: string, before: AgentState, after: AgentState, ex
 
 /** `isLimited`: the host's enrollment token is limited to some fleets, so its reports must not affect the others. */
 type Found = Sign & { fleets: readonly string[]; isLimited: boolean };
-/** `signs`: one per host. `groups`: all hosts that were connected, and how many of them have sent messages that the database lacks. */
+/**
+ * `signs` has at most one entry per host. `groups` counts the hosts that were connected, and in `skipped` those that
+ * sent messages that the database lacks.
+ */
 export type Findings = {
   signs: readonly Found[];
   groups: readonly { fleet: string | null; isLimited: boolean; hosts: number; skipped?: number }[];
@@ -58,7 +64,9 @@ const count = (groups: Findings["groups"]): number => groups.reduce((sum, { host
 const isEnough = (signs: readonly Sign[], hosts: number, isOnlyHost: boolean): boolean =>
   signs.filter(isStrong).length >= (isOnlyHost ? 1 : 2) || signs.length >= Math.max(2, hosts / 2);
 
-/** The signs of unlimited hosts, if together they make a restore likely. */
+/**
+ * Returns the signs of hosts without a fleet-limited token if together they make a restore likely, and otherwise none.
+ */
 function corroborated({ signs: all, groups }: Findings): Found[] {
   const signs = all.filter(({ isLimited, kind }) => !isLimited && kind !== "gap");
   const hosts = count(groups.filter(({ isLimited }) => !isLimited));
@@ -66,8 +74,9 @@ function corroborated({ signs: all, groups }: Findings): Found[] {
 }
 
 /**
- * Fleets that no host is ahead in, but that a restore has affected too, so that a freeze or an abort may be lost. Other
- * fleets' hosts make a restore likely, and cannot make up the gaps in the messages of half of this fleet's hosts.
+ * Fleets without a sign of their own that may still have lost a freeze or an abort in a restore. Signs elsewhere must
+ * make a restore likely, and at least half of the fleet's hosts must have gaps in their messages, which other fleets'
+ * hosts cannot fake.
  */
 export function fleetsWithGaps(findings: Findings): string[] {
   if (corroborated(findings).length === 0) return [];
@@ -79,8 +88,8 @@ export function fleetsWithGaps(findings: Findings): string[] {
 }
 
 /**
- * The evidence for holding the whole installation, if it is enough. A host can make a sign up, so each of `fleets`,
- * which are those with hosts, needs one of its own.
+ * The evidence for pausing the whole installation, or undefined if it is too weak. A host can fake a sign, so each of
+ * `fleets` (the fleets that have hosts) needs a sign of its own.
  */
 export function installationEvidence(findings: Findings, fleets: readonly string[]): string | undefined {
   const signs = corroborated(findings);
@@ -91,8 +100,9 @@ export function installationEvidence(findings: Findings, fleets: readonly string
 }
 
 /**
- * What to hold in one fleet. Where other hosts agree with the database, one that differs has drifted, and catch-up
- * repairs it. A limited host stops the catch-up too, because other fleets cannot corroborate its sign.
+ * What to pause in one fleet. Where other hosts agree with the database, one that differs has drifted, and catch-up
+ * repairs it. A host with a fleet-limited token pauses the catch-up too, because other fleets cannot corroborate its
+ * sign.
  */
 export function fleetPauseScope(findings: Findings, fleet: string): "none" | "rollouts" | "everything" {
   const isOwn = (it: Found): boolean => it.fleets.includes(fleet);

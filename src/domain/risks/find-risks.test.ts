@@ -100,18 +100,21 @@ test.each<[found: string, strict: string, lax: string]>([
   ["spacing removed", "spacing: 1m", ""],
   ["offline.action weakened", "offline: {action: wait}", ""],
   ["offline.after weakened", "", "offline: {after: 1m}"],
-])("%s (%#): by an edit, another policy, a rename or a move, and never the other way", (found, strict, lax) => {
-  expect([edited(strict, lax), edited(strict, lax, 0), edited(lax, strict)]).toEqual([found, found, ""]);
-  const policies = [policy(strict), policy(lax, "lax")];
-  const before = [...policies, fleet("a")];
-  for (const name of ["a", "renamed"])
-    for (const hosts of [0, 20])
-      expect(gates(before, [...policies, fleet(name, "rolloutPolicy: lax")], hosts)).toBe(found);
-  // A freeze that has started follows the hosts that leave its fleet.
-  expect(gates(before, [...before, fleet("b", "rolloutPolicy: lax, priority: 1")])).toBe(
-    strict === HOLIDAYS ? "" : found,
-  );
-});
+])(
+  "reports %s (case %#) after a policy edit, policy switch, rename or host move, but not for the reverse edit",
+  (found, strict, lax) => {
+    expect([edited(strict, lax), edited(strict, lax, 0), edited(lax, strict)]).toEqual([found, found, ""]);
+    const policies = [policy(strict), policy(lax, "lax")];
+    const before = [...policies, fleet("a")];
+    for (const name of ["a", "renamed"])
+      for (const hosts of [0, 20])
+        expect(gates(before, [...policies, fleet(name, "rolloutPolicy: lax")], hosts)).toBe(found);
+    // A freeze that has started follows the hosts that leave its fleet.
+    expect(gates(before, [...before, fleet("b", "rolloutPolicy: lax, priority: 1")])).toBe(
+      strict === HOLIDAYS ? "" : found,
+    );
+  },
+);
 
 test.each([
   ["", "items: -38%"],
@@ -119,7 +122,7 @@ test.each([
   ["dataFlow.expected weakened", "items: -38%, margin: 21%"],
   ["dataFlow.expected changed", "items: -90%"],
   ["dataFlow.expected changed", "items: -100%, margin: 0%"],
-])("a forecast is a risk only if it checks little: %j for %s", (found, figures) => {
+])("a forecast is a risk only if it is very permissive: reports %j for %s", (found, figures) => {
   const entry = `{fleet: a, exporter: otlp, signal: logs, forecast: {${figures}, configuration: 3f2a9c1b7d20}}`;
   expect(edited("dataFlow: {}", `dataFlow: {expected: [${entry}]}`)).toBe(found);
 });
@@ -152,12 +155,12 @@ test.each([
   ["follows.maxUnhealthy weakened", follows("soak: 1h"), follows("soak: 1h, maxUnhealthy: 50%")],
   ["version.allowDowngrade weakened", "version: {target: 0.161.0}", "version: {target: 0.161.0, allowDowngrade: true}"],
   ["hosts.ephemeral weakened", "", "hosts: {ephemeral: true}"],
-])("%s in the fleet itself", (found, strict, lax) => {
+])("reports %s after an edit of the fleet, but not for the reverse edit", (found, strict, lax) => {
   const [was, is] = [[fleet("a", strict)], [fleet("a", lax)]];
   expect([gates(was, is), gates(is, was)]).toEqual([found, ""]);
 });
 
-test("another leader or an emptied one is reported, and a renamed one is not", () => {
+test("a different leader or a leader that loses all hosts is reported, but a renamed leader is not", () => {
   const [lab, follower] = [fleet("lab", "priority: 1", LAB), fleet("a", follows("soak: 1h"))];
   const other = fleet("a", "follows: {fleet: test, soak: 1h}");
   expect(gates([lab, follower], [fleet("test", "priority: 1", LAB), other])).toBe("");
@@ -165,7 +168,7 @@ test("another leader or an emptied one is reported, and a renamed one is not", (
   expect(gates([lab, follower], [fleet("lab", "priority: -1", LAB), follower])).toBe("follows.fleet changed");
 });
 
-test("an inventory label that makes a host a canary takes it past the approval", () => {
+test("an inventory label that moves a host into the canary wave is reported as weakening the approval", () => {
   const before = [
     fleet("a"),
     policy(`waves: [{name: lab, selector: {${LAB}}}, {name: all, upTo: 100%, approval: required}]`),

@@ -30,7 +30,7 @@ type Route = { from: string | null; to: string | null; hosts: FleetAgent[] };
 const MAX_EXAMPLES = 10;
 const FUTURE_HOSTS = 100;
 
-/** False for most commits, which then need not read any host. */
+/** A cheap check that is false for most commits, so that the caller need not load any hosts. */
 export function mayHaveRisks(before: Objects, after: Objects): boolean {
   const relevantOf = (snapshot: Objects): string =>
     canonicalJson([
@@ -74,7 +74,7 @@ export function findRisks(input: RiskInput): PlanRisks {
   };
 }
 
-/** Without hosts to follow, a renamed fleet is recognized by its selector. */
+/** Pairs old and new fleets that share no hosts, by name or, for a renamed fleet, by selector. */
 function emptyRoutes({ before, after }: RiskInput, taken: readonly Route[]): Route[] {
   const next = fleets(after);
   const bySelector = new Map(next.map((fleet) => [canonicalJson(fleet.spec.selector), fleet]));
@@ -103,7 +103,7 @@ function compareRoutes(
     );
   };
   const [labelsBefore, labelsAfter] = [labelsIn(before), labelsIn(after)];
-  // An empty fleet's gates still protect the hosts to come.
+  // An empty fleet is compared using placeholder hosts, because its gates protect hosts that join later.
   const future = Array.from({ length: FUTURE_HOSTS }, () => ({}));
   return routes.flatMap(({ from, to, hosts }) => {
     if (from === null || to === null) return [];

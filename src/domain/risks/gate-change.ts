@@ -24,7 +24,7 @@ export const ifLaxer = <T extends string | boolean>(gate: string, was: T, is: T,
 const shareText = (share: Share): string => ("count" in share ? String(share.count) : `${share.percent}%`);
 const amountOf = (share: Share): number => ("count" in share ? share.count : share.percent);
 
-/** Null is no limit. A count and a percentage are compared by the numbers of hosts that `resolve` gives for them. */
+/** Null means no limit. A count and a percentage are compared by the numbers of hosts that `resolve` gives for them. */
 export function ifHigher(
   gate: string,
   was: Share | null,

@@ -47,7 +47,7 @@ export function comparePolicies(before: PolicySide, after: PolicySide, nowMs: nu
     healthWait: ifShorter("healthWait", was.healthWaitMs, is.healthWaitMs),
     spacing: ifShorter("spacing", was.spacingMs, is.spacingMs),
     offline: compareOffline(was.offline, is.offline),
-    // No value of these lets a change pass a gate.
+    // These fields cannot weaken a gate, whatever their values.
     targetTimeout: [],
     targetMaxTime: [],
     approvalTimeout: [],
@@ -98,7 +98,9 @@ function compareDataFlow(was: DataFlowSpec | undefined, is: DataFlowSpec | undef
 /** In percentage points. */
 const WIDE_MARGIN = 20;
 
-/** The canary is held to a forecast, so only one that checks little is a risk. */
+/**
+ * The canary must match a forecast, so a forecast is a risk only if its margin is wide or it allows a near-total loss.
+ */
 function compareDeclaration({ exporter, receiver, signal, drop, growth, forecast }: Declaration): GateChange[] {
   const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? ""];
   if (forecast === undefined) {

@@ -16,7 +16,7 @@ export type Labels = Record<string, string>;
 /** `start` and `end`: how many hosts have the change when the wave's approval and its bake apply. */
 export type SizedWave = FrozenWave & { size: number; start: number; end: number };
 
-/** When many fleets merge into one, its hosts are not counted again for each of them. */
+/** Caches wave sizes, so that when many fleets merge into one, its hosts are not counted again for each of them. */
 const knownSizes = new WeakMap<readonly Labels[], Map<string, number[]>>();
 
 function sizesOf(waves: readonly FrozenWave[], hosts: readonly Labels[]): number[] {
@@ -35,7 +35,7 @@ function sizesOf(waves: readonly FrozenWave[], hosts: readonly Labels[]): number
   return sizes;
 }
 
-/** The waves of a change to all of these hosts. */
+/** Computes each wave's size for a change that affects all of `hosts`. */
 export function sizeWaves(waves: readonly FrozenWave[], hosts: readonly Labels[]): SizedWave[] {
   const sizes = sizesOf(waves, hosts);
   return waves.map((wave, k) => {
@@ -85,7 +85,7 @@ const stepsOf = (waves: readonly SizedWave[]): Placed<null>[] =>
     .slice(0, -1)
     .map(({ name, end }) => ({ name, what: `the stop after wave ${name}`, exposed: end, setting: null }));
 
-/** Each new gate stands in for at most one old gate. */
+/** Pairs each old gate with its best match among the new ones, one to one, and reports what is removed or weakened. */
 function compareGates<T>(
   gate: string,
   was: readonly Placed<T>[],
@@ -149,7 +149,10 @@ function compareChecks(old: FrozenCheck, next: FrozenCheck, what: string): GateC
   return Object.values(byField).flat();
 }
 
-/** Whether every value that meets `next` also meets `old`. A condition changes its answer only at its limit. */
+/**
+ * Whether every value that meets `next` also meets `old`. Five samples are enough, because a condition flips only at
+ * its limit.
+ */
 function implies(next: string, old: string): boolean {
   const limitOf = (condition: string): number => Number(CONDITION.exec(condition)?.[2]);
   const meets = (condition: string, value: number): boolean =>

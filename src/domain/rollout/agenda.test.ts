@@ -21,7 +21,7 @@ test("only a host that reported or whose timer is due is evaluated", () => {
   expect([agenda.take(200), agenda.take(2_999), agenda.take(3_000)]).toEqual([["a"], [], ["b"]]);
 });
 
-test("steps and new offers are collected, and an outcome does not wait for them", () => {
+test("step reports and new offers are evaluated in batches, and a status report immediately", () => {
   const agenda = settled();
   agenda.hear({ scope: "step", hosts: ["a"] }, 100);
   agenda.hear({ scope: "step", hosts: ["b"] }, 900);
@@ -46,7 +46,7 @@ test("a host that is no longer in flight is removed", () => {
   expect([agenda.size, agenda.take(3_000)]).toEqual([0, []]);
 });
 
-test("a sweep is due at first, on demand, and periodically: less often for many hosts", () => {
+test("a sweep is due at the start, on demand and periodically, at a longer interval for many hosts", () => {
   expect(new Agenda({ stepsMs: 0, sweepMs: NEVER }).isSweepDue(0)).toBe(true);
   const agenda = settled();
   expect([agenda.isSweepDue(3_999), agenda.isSweepDue(4_000)]).toEqual([false, true]);

@@ -1,11 +1,12 @@
 /**
- * Which attempts in flight need to be evaluated, and when: those whose host reported, and those whose clock is due. It is
- * only a filter. Rows decide everything, and a sweep evaluates all attempts, so a lost notification only delays.
+ * Tracks which in-flight attempts are due for evaluation: those whose host has reported or whose timer has expired.
+ * This is only an optimization. The database rows decide, and a periodic sweep evaluates all attempts, so a lost
+ * notification causes only a delay.
  */
 import type { AgentChange } from "../agents/agent-change.ts";
 
 export type AgendaTimings = {
-  /** An updater's intermediate steps decide nothing, so they are collected for this long. */
+  /** An updater's intermediate steps decide nothing, so they are batched for this long. */
   stepsMs: number;
   /** The shortest time between two sweeps. */
   sweepMs: number;
@@ -18,12 +19,15 @@ const LONGEST_SWEEP_MS = 60_000;
 const WAVES_AT_FULL_PACE = 25;
 const MAX_SLOWDOWN = 8;
 
-/** The factor on a watcher's intervals. A pass costs almost the same for one host as for ten, so many waves take fewer passes each. */
+/**
+ * The factor by which a watcher stretches its intervals when there are many waves. A pass costs almost the same for one
+ * host as for ten, so fewer and larger passes are cheaper.
+ */
 export const slowdownOf = (waves: number): number => Math.min(MAX_SLOWDOWN, Math.max(1, waves / WAVES_AT_FULL_PACE));
 
 export class Agenda {
   readonly #timings: AgendaTimings;
-  /** Every attempt in flight, by host. */
+  /** When each in-flight attempt is next due, by host. */
   readonly #dueMs = new Map<string, number>();
   #soonestMs = Number.POSITIVE_INFINITY;
   #stepsDueMs = 0;
@@ -39,7 +43,7 @@ export class Agenda {
     return this.#dueMs.size;
   }
 
-  /** When `take` has something to give, or a sweep is due. */
+  /** The next time at which a host or a sweep is due. */
   get nextMs(): number {
     return Math.min(this.#soonestMs, this.#sweepDueMs);
   }
@@ -52,7 +56,7 @@ export class Agenda {
     for (const host of hosts) if (this.has(host)) this.#advance(host, scope === "step" ? this.#withSteps(nowMs) : 0);
   }
 
-  /** Anything may have changed. */
+  /** Makes a sweep due at once. Call it when any attempt may have changed. */
   sweepNow(): void {
     this.#sweepDueMs = 0;
   }
@@ -67,14 +71,19 @@ export class Agenda {
     this.#sweepDueMs = nowMs + Math.max(this.#timings.sweepMs * this.slowdown, scaledMs);
   }
 
-  /** These are in flight now. A sweep makes all of them due; otherwise the new ones are evaluated with the next steps. */
+  /**
+   * Replaces the set of in-flight hosts. In a sweep all become due; otherwise new hosts join the next batch of steps.
+   */
   setInFlight(hosts: readonly string[], nowMs: number, isSweep: boolean): void {
     const inFlight = new Set(hosts);
     for (const host of this.#dueMs.keys()) if (!inFlight.has(host)) this.#dueMs.delete(host);
     for (const host of hosts) if (isSweep || !this.has(host)) this.#advance(host, isSweep ? 0 : this.#withSteps(nowMs));
   }
 
-  /** The hosts that are due. Each needs a `schedule`, and a report that arrives before it makes the host due again. */
+  /**
+   * Returns the hosts that are due. The caller must call `schedule` for each. A report that arrives in between makes
+   * the host due again.
+   */
   take(nowMs: number): string[] {
     if (nowMs < this.#soonestMs) return [];
     const due: string[] = [];
@@ -86,7 +95,7 @@ export class Agenda {
     return due;
   }
 
-  /** `atMs` null: it is no longer in flight. */
+  /** Sets when the host is next due, unless it is due earlier. Pass null if its attempt is no longer in flight. */
   schedule(host: string, atMs: number | null): void {
     if (atMs === null) this.#dueMs.delete(host);
     else this.#advance(host, atMs);

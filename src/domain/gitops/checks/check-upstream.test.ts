@@ -29,7 +29,7 @@ test.each([
   ['{distribution: otelcol, target: "0.160.0"}', ["unsupported_distribution spec.version.distribution"]],
   ['{distribution: otelcol-otlp, target: "0.160.0"}', ["unsupported_distribution spec.version.distribution"]],
   ['{distribution: otelcol-k8s, target: "0.160.0"}', []],
-])("version: %s", (version, expected) => {
+])("a fleet with version %s gets the expected warnings", (version, expected) => {
   expect(issuesOf(version).map(({ code, path }) => `${code} ${path}`)).toEqual(expected);
 });
 
@@ -75,7 +75,7 @@ test.each([
   ['{choice: {list: ["0.161.0", "0.160.0"], default: "0.160.0"}}', "{exporters: {loki: {}}}", ["component_removed"]],
   ['{target: "0.161.0"}', "{receivers: {loki: {}}, exporters: {signalfx: {}}}", []],
   ['{distribution: acme, target: "0.161.0"}', "{exporters: {logging: {}}}", []],
-])("version %s with %s", (version, config, expected) => {
+])("version %s with the configuration %s gets the expected component warnings", (version, config, expected) => {
   expect(issuesOf(version, config).map(({ code }) => code)).toEqual(expected);
 });
 
@@ -88,7 +88,7 @@ test.each([
   ["exporters", "otlp_grpc", "otlp", false],
   ["processors", "memorylimiter", "memory_limiter", false],
   ["processors", "hostmetrics", "host_metrics", false],
-])("%s: %s on a build that lists %s is accepted: %s", (section, id, listed, accepted) => {
+])("in %s, whether %s is accepted by a build that lists %s is %s", (section, id, listed, accepted) => {
   const issues = issuesOf('{target: "0.161.0"}', `{${section}: {${id}: {}}}`, { [section]: [listed] });
   const refused = { code: "invalid_config", hint: expect.stringContaining(listed) as string };
   expect(issues).toMatchObject(accepted ? [] : [refused]);

@@ -1,6 +1,7 @@
 /**
  * Finds versions, distributions and component names that cannot work with upstream's releases. The warnings are
- * advisory: the server may get its own builds under the same names, and a repository does not say so.
+ * advisory: the server may be configured to install custom builds under the same names, which the repository does not
+ * show.
  */
 import { resolveDistribution, type DistributionSettings } from "../../artifact/distribution.ts";
 import { CONTRACT_DEFAULTS } from "../../brand.ts";
@@ -27,15 +28,15 @@ const UPSTREAM: ReadonlyMap<string, Lack | undefined> = new Map([
   ["otelcol-k8s", undefined],
 ]);
 
-/** What the caller knows about the real builds. It overrides what is known about upstream's. */
+/** Facts about the builds in use. They override the assumptions about upstream's releases. */
 export type KnownBuilds = {
-  /** The components that the collectors have; absent: their names are not checked. */
+  /** The components that the collectors have. If absent, component names are not checked. */
   components?: ComponentList;
-  /** Upstream's names under which the server gets other builds. */
+  /** Upstream distribution names under which the server installs custom builds. */
   ownBuilds?: readonly string[];
 };
 
-/** The server accepts another signer for these, so their releases need not be upstream's. */
+/** The upstream distribution names for which the server trusts another signer, so they may be custom builds. */
 export const ownBuildsOf = (settings: DistributionSettings): string[] =>
   [...UPSTREAM.keys()].filter((name) => {
     const { trust } = resolveDistribution(settings, name);
@@ -63,7 +64,7 @@ function checkDistribution(fleet: LocatedOf<"Fleet">, components: ComponentList 
 function checkVersions(fleet: LocatedOf<"Fleet">): Issue[] {
   const { distribution = "", target, choice } = fleet.object.spec.version ?? {};
   const listed = choice?.list?.map((version, index): [Path, string] => [["choice", "list", index], version]);
-  // A default is one of the listed versions, which are reported already.
+  // With a list, the default is one of its entries and needs no separate warning.
   const named: [Path, string | undefined][] = listed ?? [
     [["target"], target],
     [["choice", "default"], choice?.default],
@@ -82,7 +83,7 @@ function checkVersions(fleet: LocatedOf<"Fleet">): Issue[] {
     );
 }
 
-/** Components of a rendered configuration whose names upstream introduced after this release of one of its distributions. */
+/** Reports components whose names upstream introduced after `version`. */
 export function findNewerNames(
   components: readonly Component[],
   { distribution, version }: { distribution: string; version: string },

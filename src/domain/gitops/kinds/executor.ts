@@ -11,7 +11,7 @@ const url = z
     return parsed === null || (parsed.username === "" && parsed.password === "");
   }, "must not contain credentials")
   .meta({ description: "An http or https URL without credentials." });
-/** A folder in it, or a line break, could only be a mistake or an attempt. */
+/** Strict, because a slash or line break in the name could only be a mistake or an attack. */
 const envName = z
   .string()
   .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, "must be the name of an environment variable: letters, digits and _");

@@ -7,21 +7,24 @@ import type { IssueCode } from "../issue-codes.ts";
 import { isPlainMap, type PlainMap } from "../parse/plain-json.ts";
 import { parseShare } from "../share.ts";
 
-/** Adds an issue with a code of the catalogue; `hint` says what to write instead. */
+/** Builds a zod issue with one of our issue codes. `hint` suggests what to write instead. */
 export const refuse = (code: IssueCode, message: string, hint?: string) => ({
   code: "custom" as const,
   message,
   params: { issueCode: code, hint },
 });
 
-/** A condition of JSON Schema. */
+/** A JSON Schema `if`/`then` pair. */
 export const ifThen = (condition: object, consequence: object): Record<string, unknown> => ({
   if: condition,
   // oxlint-disable-next-line unicorn/no-thenable -- a keyword of JSON Schema; nobody awaits it
   then: consequence,
 });
 
-/** Exactly one of two fields, in the words that editors explain best: the other "is not allowed", or one "is missing". */
+/**
+ * Requires exactly one of two fields. Uses `if`/`else`, for which editors give clear errors: "is not allowed" or "is
+ * missing".
+ */
 export const exactlyOne = (usual: string, other: string): Record<string, unknown> => ({
   ...ifThen({ required: [other] }, { properties: { [usual]: false } }),
   else: { required: [usual] },
@@ -29,7 +32,6 @@ export const exactlyOne = (usual: string, other: string): Record<string, unknown
 
 /** A DNS label. */
 export const NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
-/** A reference to an object by name. */
 export const reference = z
   .string()
   .regex(NAME, "must be the name of an object: lower-case letters, digits and -")
@@ -103,7 +105,6 @@ const expression = z
     else: { properties: { values: false } },
   });
 
-/** Which agents: every label and every expression must fit; an empty selector fits all and is written `{}`. */
 export const selector = z
   .strictObject({
     matchLabels: labels

@@ -46,7 +46,7 @@ const choice = z
 const isReadable = (at: { range?: string | undefined; list?: string[] | undefined; default: string }): boolean =>
   at.list?.length !== 0 && validRange(at.range ?? "*") !== null && versionText.safeParse(at.default).success;
 
-/** May this version be chosen? Pre-releases only when the list names them. */
+/** Whether a user may choose this version. A pre-release is allowed only if `list` names it. */
 export const isAllowedChoice = (choice: { range?: string | undefined; list?: string[] | undefined }, version: string) =>
   choice.list?.includes(version) ??
   (choice.range !== undefined && parse(version)?.prerelease.length === 0 && satisfies(version, choice.range));

@@ -14,7 +14,7 @@ const entry = z
           "host can have only one entry across all Inventory objects.",
         examples: ["edge-fra-01"],
       }),
-    /** Any 16 bytes: OpAMP recommends UUIDv7 and forbids no other. */
+    /** Accepts any 16 bytes, because OpAMP only recommends UUIDv7. */
     instanceUid: z
       .guid({ error: "must be an instance UID such as 01890a5d-ac96-774b-bcce-b302099a8057" })
       .optional()

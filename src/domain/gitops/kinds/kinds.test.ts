@@ -19,24 +19,24 @@ describe("a version choice", () => {
     ["outside of the range", ">=0.160.0 <0.170.0", "0.170.0", false],
     ["a pre-release inside of it", ">=0.160.0 <0.170.0", "0.162.0-rc.1", false],
     ["a pre-release, although the range names one", ">=0.162.0-rc.1", "0.162.0-rc.2", false],
-  ])("%s", (_, range, version, isAllowed) => {
+  ])("is checked against the range: %s", (_, range, version, isAllowed) => {
     expect(isAllowedChoice({ range }, version)).toBe(isAllowed);
   });
-  test("a pre-release that the list names", () => {
+  test("may be a pre-release that the list names", () => {
     expect(isAllowedChoice({ list: ["0.162.0-rc.1"] }, "0.162.0-rc.1")).toBe(true);
     expect(isAllowedChoice({ list: ["0.162.0-rc.1"] }, "0.162.0")).toBe(false);
   });
   test.each(["", " ", "latest", ">>1"])("the range %j is invalid", (range) => {
     expect(fleet({ choice: { range, default: "0.162.0" } })).toEqual(["invalid_value spec.version.choice.range"]);
   });
-  test("neither range nor list, an empty list, a list without the default", () => {
+  test("is invalid without range and list, with an empty list, or with a list that lacks the default", () => {
     expect(fleet({ choice: { default: "0.162.0" } })).toEqual(["invalid_value spec.version.choice"]);
     expect(fleet({ choice: { list: [], default: "0.162.0" } })).toEqual(["invalid_value spec.version.choice.list"]);
     expect(fleet({ choice: { list: ["0.161.0"], default: "0.162.0" } })).toEqual([
       "invalid_value spec.version.choice.default",
     ]);
   });
-  test("target and choice at once", () => {
+  test("cannot be combined with a target", () => {
     expect(fleet({ target: "0.162.0", choice: { list: ["0.162.0"], default: "0.162.0" } })).toEqual([
       "invalid_value spec.version",
     ]);
@@ -50,7 +50,7 @@ describe("a policy", () => {
       expect(said("RolloutPolicy", { maxConcurrent })).toEqual(["invalid_value spec.maxConcurrent"]);
     },
   );
-  test("a wave may be a share of what its selector takes, or all of it", () => {
+  test("a wave may cover all the hosts that its selector matches, or a share of them", () => {
     expect(said("RolloutPolicy", { waves: [{ name: "a", selector: {} }] })).toEqual([]);
     expect(said("RolloutPolicy", { waves: [{ name: "a", selector: {}, upTo: "10%" }] })).toEqual([]);
   });
@@ -60,7 +60,7 @@ describe("a policy", () => {
     expect(read({ after: "5m" })).toEqual({ action: "skip", after: "5m" });
     expect(read({ action: "wait" })).toEqual({ action: "wait" });
   });
-  test("a window may end at 24:00 and cross midnight, it cannot start there", () => {
+  test("a window may cross midnight or end at 24:00, but cannot start at 24:00", () => {
     expect(window({ end: "24:00" })).toEqual([]);
     expect(window({ start: "22:00", end: "04:00" })).toEqual([]);
     expect(window({ start: "24:00" })).toEqual(["invalid_value spec.maintenanceWindows.0.start"]);
@@ -71,9 +71,12 @@ describe("a policy", () => {
       expect(window({ timezone: zone })).toEqual(["invalid_value spec.maintenanceWindows.0.timezone"]);
     },
   );
-  test.each(["Europe/Berlin", "UTC", "America/Argentina/Buenos_Aires", "Etc/GMT+3"])("the zone %j", (zone) => {
-    expect(window({ timezone: zone })).toEqual([]);
-  });
+  test.each(["Europe/Berlin", "UTC", "America/Argentina/Buenos_Aires", "Etc/GMT+3"])(
+    "the zone %j is accepted",
+    (zone) => {
+      expect(window({ timezone: zone })).toEqual([]);
+    },
+  );
 });
 
 describe("an executor", () => {
@@ -88,7 +91,7 @@ describe("an executor", () => {
   test("a URL with a password is refused", () => {
     expect(hook({ url: "https://a:b@deploy.example.com/x" })).toEqual(["invalid_value spec.webhook.url"]);
   });
-  test("exactly one secret, and only its name", () => {
+  test("needs exactly one secret, referred to by name", () => {
     expect(hook({})).toEqual([]);
     expect(hook({ secretFile: "hook.key" })).toEqual(["invalid_value spec.webhook"]);
     expect(hook({ secretEnv: "not a name" })).toEqual(["invalid_value spec.webhook.secretEnv"]);
@@ -96,7 +99,7 @@ describe("an executor", () => {
       "invalid_value spec.awx",
     ]);
   });
-  test("the section of another type", () => {
+  test("must not have the section of another executor type", () => {
     const webhook = { url: "https://x/", secretEnv: "KEY" };
     expect(said("Executor", { type: "updater", webhook })).toEqual(["invalid_value spec.webhook"]);
     expect(said("Executor", { type: "updater" })).toEqual([]);

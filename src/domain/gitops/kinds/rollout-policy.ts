@@ -11,7 +11,7 @@ const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as const;
 const CLOCK = /^(?:[01]\d|2[0-3]):[0-5]\d$/;
 const CLOCK_END = /^(?:(?:[01]\d|2[0-3]):[0-5]\d|24:00)$/;
 const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:T(?:[01]\d|2[0-3]):[0-5]\d)?$/;
-/** `UTC` or a name with `/`; offsets and abbreviations are errors, and so are names that the database does not know. */
+/** `UTC` or an IANA name with `/`. Offsets and abbreviations do not match. */
 const ZONE = /^(?:UTC|[A-Za-z_]+(?:\/[A-Za-z0-9_+-]+)+)$/;
 
 const wave = z
@@ -252,7 +252,7 @@ export const rolloutPolicySpec = z
     description: "Controls how a change reaches a fleet's hosts: waves, failure thresholds and maintenance windows.",
   });
 
-/** A cap of nothing would never offer: `0`, `"0%"`, `"0.0%"`, `"00"`. */
+/** Whether the share is zero in any spelling: `0`, `"0%"`, `"0.0%"`, `"00"`. Such a limit would allow no offer. */
 function isNothing(text: string | number): boolean {
   const value = parseShare(text);
   return value !== undefined && ("count" in value ? value.count : value.percent) === 0;

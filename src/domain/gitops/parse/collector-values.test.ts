@@ -25,7 +25,7 @@ describe("an unquoted scalar in a configuration", () => {
   });
 });
 
-test("lists, keys, aliases, merge keys and fragments follow the same rules", () => {
+test("numbers in lists, keys, aliases, merge keys and fragments are also read as the collector reads them", () => {
   const config = "&m {one: &n 1_0, list: [010, *n], 0_1: x}";
   const fragment = "{name: f, config: {processors: {q: {<<: *m, two: *n}}}}";
   const { data } = layered([`config: {${NOP}, processors: {p: ${config}}}, fragments: [${fragment}]`]);
@@ -51,7 +51,7 @@ test.each([
   ["integer", "65_536", undefined],
   ["integer", "9223372036854775807", undefined],
   ["map", "{size: 9_223_372_036_854_775_807}", undefined],
-])("a %s parameter %s gives %s", (type, value, rendered) => {
+])("a %s parameter with the value %s is rendered as %s", (type, value, rendered) => {
   const template = `{{ parameters.p${type === "map" ? ".size" : ""} }}`;
   const spec = `parameters: {p: {type: ${type}}}, config: {${NOP}, processors: {p: {a: "${template}"}}}`;
   const { text, issues } = layered([spec], { parameters: `{p: ${value}}` });

@@ -10,7 +10,9 @@ import { mapOf, type Path, type SourceDocument, type Spellings } from "./yaml-co
 
 const ANY = Symbol("any member");
 type Pattern = readonly (string | typeof ANY)[];
-/** `parameter`: one parameter's value. If that is a string it stays one, because its declaration gives the type. */
+/**
+ * A `parameter` area is one parameter's value. A string there stays a string, because the declaration gives the type.
+ */
 type Area = { pattern: Pattern; contains: "config" | "parameter" };
 
 const AREAS = new Map<string, Area[]>([
@@ -32,14 +34,20 @@ const AREAS = new Map<string, Area[]>([
 export type CollectorValues = { data: Plain; errors: Finding[]; warnings: Finding[] };
 type Walk = Omit<CollectorValues, "data"> & { spellings: Spellings; path: (string | number)[] };
 
-/** The data of an object of this kind, and where it differs from the YAML 1.2 reading. */
+/**
+ * Returns the object's data with numbers as the collector reads them, and findings where YAML 1.2 reads them
+ * differently.
+ */
 export function collectorValues(kind: string, { data, spellings }: SourceDocument): CollectorValues {
   const walk: Walk = { errors: [], warnings: [], spellings, path: [] };
   const read = spellings.hasNumbers ? rewrite(data, AREAS.get(kind) ?? [], walk) : data;
   return { data: read, errors: walk.errors, warnings: walk.warnings };
 }
 
-/** Copies a container. `areas` are those that its path is in or leads to. Aliased data is shared, so nothing is changed. */
+/**
+ * Returns a rewritten copy, because aliases share their data. `areas` are the areas that contain the current path or
+ * lie below it.
+ */
 function rewrite(value: Plain, areas: readonly Area[], walk: Walk): Plain {
   if (typeof value !== "object" || value === null || isLargeInteger(value) || areas.length === 0) return value;
   const depth = walk.path.length;
@@ -107,7 +115,7 @@ function numberOf(number: GoNumber, before: Plain, mayBeLarge: boolean, at: Find
 export function bareKeysOf({ data, spellings }: SourceDocument): PlainMap[] {
   const spec = memberOf(data, "spec");
   const fragments = memberOf(spec, "fragments");
-  // Nothing lies below the first layer, so both spellings mean the same there.
+  // The first layer has no keys to remove, so a bare key and `null` mean the same there.
   const first = memberOf(spec, "extends") === null ? null : memberOf(spec, "config");
   const later = Array.isArray(fragments) ? fragments.map((fragment) => memberOf(fragment, "config")) : [];
   return [first, ...later].map((config) => bareKeysIn(config, spellings));

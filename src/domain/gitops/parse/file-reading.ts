@@ -21,11 +21,10 @@ export type ParsedFile = {
   objects: { at: number; object: GitObject }[];
   samples: Sample[];
 };
-/** Objects of myriarchd, or sample agents. */
 export type FileContent = "objects" | "samples";
 export type ReadTask = { file: string; contains: FileContent; bytes: Uint8Array };
 
-/** Reads one file; `file` is its path in the repository. Never throws on what a file can hold. */
+/** Reads one file; `file` is its path in the repository. Invalid content yields issues and never throws. */
 export function readFile({ file, contains, bytes }: ReadTask): ParsedFile {
   const yaml = readYaml(bytes);
   const { documents, problems, isParsed } = yaml;
@@ -57,7 +56,7 @@ export function readFile({ file, contains, bytes }: ReadTask): ParsedFile {
   };
 }
 
-/** The reading of a file that has nothing to read, or could not be read within its limits. */
+/** The result for a file that is rejected as a whole, with one issue. */
 export const unreadable = (issue: Issue): ParsedFile => ({
   file: issue.file,
   issues: [issue],
@@ -66,16 +65,16 @@ export const unreadable = (issue: Issue): ParsedFile => ({
   samples: [],
 });
 
-/** A value that the YAML reader refused is missing for the schema: one issue is enough. */
+/** Drops schema issues at paths that the YAML reader already rejected, so that each mistake is reported once. */
 const withoutConsequences = (read: readonly { issues: Issue[] }[], causes: readonly Problem[]): Issue[] =>
   read.flatMap(({ issues }, at) =>
     issues.filter(({ path }) => !causes.some((cause) => cause.document === at && cause.path === path)),
   );
 
-/** The documents of a file with their places: the same ones, in the same order, as when it was read. */
+/** Parses the file again to get field positions. The documents come in the same order as in `readFile`. */
 const reopen = (bytes: Uint8Array): readonly Place[] => readYaml(bytes).documents;
 
-/** The sources of a reading. The file is read again when the first place in it is asked for, and not before. */
+/** Returns a `Source` for each document. The file is parsed again lazily, on the first lookup of a position. */
 export function sourcesOf({ file, declared }: ParsedFile, bytes: () => Uint8Array): Source[] {
   let places: readonly Place[] | undefined;
   return declared.map(({ at, line, column, ...names }) => {

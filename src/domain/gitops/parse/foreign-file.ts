@@ -16,7 +16,7 @@ const BY_NAME: readonly (readonly [RegExp, string])[] = [
 ];
 const HELM_ACTION = /\{\{-? *(?:if |with |range )?(?:\.Values|\.Release|\.Chart|include "|toYaml )/;
 
-/** The one issue of a file in which no document is meant as an object; otherwise undefined. */
+/** Returns a `not_an_object` issue if no document in the file looks like a Myriarch object. */
 export function foreignIssue(file: string, bytes: Uint8Array, yaml: YamlFile): Issue | undefined {
   const [first] = yaml.documents;
   if (first === undefined || !yaml.documents.every(({ data }) => isForeign(data))) return undefined;

@@ -13,7 +13,7 @@ test.each([
   ["k8s/*\n!k8s/fleet.yaml", "k8s/fleet.yaml", true],
   ["**/*.values.*", "a/b/eu.values.yaml", false],
   ["# a.yaml\n[z-a\n\\", "a.yaml", true],
-])("with the patterns %j, %s is read: %s", (patterns, path, isRead) => {
+])("with the ignore patterns %j, whether %s is read is %s", (patterns, path, isRead) => {
   const { objects, issues } = select(patterns, path);
   expect([objects.includes(path), issues]).toEqual([isRead, []]);
 });

@@ -19,23 +19,23 @@ export const digitsOf = (value: LargeInteger): string => value[LARGE_INTEGER];
 export const integerOf = (value: bigint): number | LargeInteger =>
   Number.isSafeInteger(Number(value)) ? Number(value) : { [LARGE_INTEGER]: String(value) };
 
-/** The text under which a YAML key is kept in a `PlainMap`. */
+/** Encodes a YAML key of any scalar type as a `PlainMap` key. */
 export const encodeKey = (key: PlainKey): string => {
   if (typeof key !== "string") return `=${JSON.stringify(key)}`;
   return key.startsWith("=") ? `=${key}` : key;
 };
 
-/** The YAML key of an encoded one: `decodeKey(encodeKey(k)) === k`. */
+/** The inverse of `encodeKey`. */
 export const decodeKey = (key: string): PlainKey => {
   if (!key.startsWith("=")) return key;
   if (key.startsWith("==")) return key.slice(1);
   return JSON.parse(key.slice(1)) as PlainKey;
 };
 
-/** Equal as data: the order of keys does not count. */
+/** Deep equality that ignores the order of keys. */
 export const samePlain = (a: unknown, b: unknown): boolean => canonicalJson(a) === canonicalJson(b);
 
-/** One text per value, whatever the order in which its keys were written. `undefined` members are left out. */
+/** JSON with sorted keys, so equal values give equal text. `undefined` members are omitted. */
 export const canonicalJson = (value: unknown): string => {
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(",")}]`;
   if (value === null || typeof value !== "object") return JSON.stringify(value) ?? "null";
@@ -46,5 +46,5 @@ export const canonicalJson = (value: unknown): string => {
   return `{${members.join(",")}}`;
 };
 
-/** Order by code units: the same on every replica, whatever its locale. */
+/** Compares by code unit, so that every replica sorts the same way regardless of its locale. */
 export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);

@@ -17,7 +17,7 @@ export type ReadObject = { source: Source; object: GitObject | undefined; issues
 
 const ENVELOPE = ["apiVersion", "kind", "metadata", "spec"];
 
-/** Reads one document. It is an object only when nothing of it is wrong. */
+/** Reads one document. `object` is undefined if the document has any error. */
 export function readObject(file: string, document: SourceDocument): ReadObject {
   const { data } = document;
   const source: Source = { file, document, ...namesOf(data) };
@@ -105,7 +105,7 @@ function checkSpec(kind: Kind, data: PlainMap, findings: Finding[]): unknown {
   return checked.value;
 }
 
-/** The issue of a finding in `source`. */
+/** Converts a finding to an issue with its position in `source`. */
 export function issueAt(source: Source, finding: Finding): Issue {
   const { code, path, message, hint } = finding;
   const place = finding.at === "key" ? source.document.keyAt(path) : source.document.valueAt(path);

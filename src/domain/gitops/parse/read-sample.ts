@@ -18,7 +18,6 @@ const NOT_A_SAMPLE: Finding = {
   hint: "move it out of samples/",
 };
 
-/** Reads one sample document. */
 export function readSample(file: string, document: SourceDocument): { sample: Sample | undefined; issues: Issue[] } {
   const source: Source = { file, document };
   if (isPlainMap(document.data) && "apiVersion" in document.data && "kind" in document.data) {

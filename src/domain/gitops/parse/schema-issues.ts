@@ -11,7 +11,7 @@ import { valueAt } from "../../value-at.ts";
 /** `at` says whether the key or the value at `path` is at fault. */
 export type Finding = { code: IssueCode; path: Path; at: "key" | "value"; message: string; hint?: string };
 
-/** Checks `data` strictly. The value, with defaults filled in, is there only when nothing is wrong. */
+/** Checks `data` strictly. `value` has the defaults filled in, and is undefined if there are findings. */
 export function checkSchema<S extends z.ZodType>(
   schema: S,
   data: Plain,
@@ -63,7 +63,7 @@ function explain(issue: z.core.$ZodIssue, schema: z.ZodType, data: Plain, above:
   return [{ code: "invalid_value", path: full, at: "value", ...describe(issue, value, below), ...hintOf(full, value) }];
 }
 
-/** The last name of a path, with the numbers behind it: `list[0]`. */
+/** The last field name of a path, with any indexes that follow it: `list[0]`. */
 function last(path: Path): string {
   const from = path.findLastIndex((member) => typeof member === "string");
   return from === -1 ? "the object" : pathText(path.slice(from));
@@ -109,7 +109,7 @@ function unknownField(schema: z.ZodType, path: Path, key: string, above: Path): 
   };
 }
 
-/** zod passes over an own key `__proto__`; for us it is unknown wherever the schema is strict. */
+/** Reports `__proto__` as an unknown field in strict objects and records, because zod silently skips that key. */
 function hiddenKeys(schema: z.ZodType, data: Plain, above: Path): Finding[] {
   const inner = unwrap(schema);
   if (inner instanceof z.ZodArray && Array.isArray(data)) {

@@ -39,7 +39,7 @@ export function describe(
   }
 }
 
-/** Durations that lack their unit, or are too long. */
+/** A hint for a duration that lacks its unit or is too long. */
 function unitHint(message: string, value: unknown): { hint?: string } {
   if (!message.startsWith("must be a duration")) return {};
   const [, number, unit] = /^(\d+)(d?)$/.exec(String(value)) ?? [];
@@ -47,7 +47,7 @@ function unitHint(message: string, value: unknown): { hint?: string } {
   return { hint: unit === "d" ? "use at most 366d" : `add a unit: ${number}s` };
 }
 
-/** The known name that was misspelt, else the only one that was abbreviated or spelt out: `int`, `Monday`. */
+/** Suggests a known name for a typo, or for an unambiguous shorter or longer form such as `int` or `Monday`. */
 export function nearest(name: string, known: readonly string[]): string | undefined {
   const near = closest(name, known);
   if (near !== undefined || name.length < 3) return near;

@@ -21,7 +21,7 @@ const said = (verdict: Verdict): string[] =>
 const specOf = (verdict: Verdict): unknown => verdict.objects.find(({ name }) => name === "x")?.spec;
 const sha256 = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest();
 
-/** A blueprint x whose exporter `debug` has the settings `text`, in lines 11 and following; it is rendered. */
+/** A blueprint x whose `debug` exporter has the settings `text`, starting at line 10, and a fleet f that uses it. */
 const settings = (text: string): Files => ({
   "blueprints/x.yaml": object(
     "Blueprint",
@@ -31,7 +31,7 @@ const settings = (text: string): Files => ({
   "fleets/f.yaml": object("Fleet", "f", "selector: {}\nblueprint: x\n"),
 });
 
-/** The bytes that fleet f gives to the sample agent. */
+/** The configuration that fleet f renders for the sample agent. */
 function rendered({ objects, samples }: Verdict): string {
   const snapshot = { objects };
   const [fleetF, agent] = [findObject(snapshot, "Fleet", "f"), samples[0]?.agent];
@@ -43,7 +43,7 @@ const debugOf = (verdict: Verdict): unknown => {
   const text = rendered(verdict);
   return parseDocument(text).getIn(["exporters", "debug"], true);
 };
-/** The settings of the exporter as any YAML reader sees them, maps as `Map` so that keys keep their type. */
+/** Parses the exporter's settings from the rendered YAML. Maps become `Map`s, so that keys keep their type. */
 const read = (text: string): unknown => {
   const verdict = validate(settings(text));
   expect(said(verdict)).toEqual([]);
@@ -53,7 +53,7 @@ const read = (text: string): unknown => {
 };
 const map = (...entries: [unknown, unknown][]): Map<unknown, unknown> => new Map(entries);
 
-describe("an object is its kind and name", () => {
+describe("an object is identified by its kind and name", () => {
   const before = validate(fleet("selector: {}\npriority: 5\nblueprint: base\n")).objects;
   const same: [string, Files][] = [
     ["in another file", { "fleets/eu/y.yml": object("Fleet", "x", "selector: {}\npriority: 5\nblueprint: base\n") }],
@@ -67,10 +67,10 @@ describe("an object is its kind and name", () => {
     ],
     ["with a default written down", fleet("selector: {}\npriority: 5\nblueprint: base\nparameters: {}\n")],
   ];
-  test.each(same)("%s it is the same", (_, files) => {
+  test.each(same)("%s, it counts as unchanged", (_, files) => {
     expect(compareObjects(before, validate(files).objects)).toEqual({ added: [], changed: [], removed: [] });
   });
-  test("renaming it removes and adds; a change of one field changes", () => {
+  test("a rename counts as a removal and an addition, and an edited field as a change", () => {
     const renamed = { "fleets/x.yaml": object("Fleet", "y", "selector: {}\npriority: 5\nblueprint: base\n") };
     expect(compareObjects(before, validate(renamed).objects)).toEqual({
       added: ["Fleet/y"],
@@ -101,7 +101,7 @@ describe("merge keys", () => {
       { selector: { matchLabels: { "os.type": "linux", "host.name": "one" } } },
     ],
     [
-      "of what merges itself",
+      "a merged map that has its own merge key",
       "parameters: {<<: [{<<: {port: 1}}, {port: 2}]}\nselector: {}\nblueprint: base\n",
       { parameters: { port: 1 } },
     ],
@@ -112,13 +112,13 @@ describe("merge keys", () => {
       { selector: { matchExpressions: [{ key: "os.type", operator: "Exists" }] } },
     ],
   ];
-  test.each(inStrict)("%s", (_, spec, expected) => {
+  test.each(inStrict)("are resolved in strict fields: %s", (_, spec, expected) => {
     const verdict = validate(fleet(spec));
     expect(said(verdict)).toEqual([]);
     expect(specOf(verdict)).toMatchObject(expected);
   });
 
-  test("in free-form areas, by alias", () => {
+  test("are resolved through aliases in free-form areas", () => {
     expect(
       read("base: &base {a: 1, b: {c: 1}}\nmore: &more {b: 2, d: 3}\nall: [{<<: [*more, *base], e: 4}, *base]"),
     ).toEqual(
@@ -130,7 +130,7 @@ describe("merge keys", () => {
     );
   });
 
-  test("in metadata, in samples, across the envelope", () => {
+  test("are accepted in metadata, in samples and in the envelope", () => {
     const verdict = validate({
       "fleets/x.yaml":
         "<<: {apiVersion: myriarch.dev/v1alpha1}\nkind: Fleet\nmetadata: {<<: {labels: {a: b}}, name: x}\nspec: {selector: {}, priority: 1, blueprint: base}\n",
@@ -152,7 +152,7 @@ describe("merge keys", () => {
   });
 });
 
-describe("a key twice is invalid_yaml at the second one, at each depth and in each spelling", () => {
+describe("a duplicate key is reported as invalid_yaml at its second occurrence", () => {
   const twice: [string, Files, string][] = [
     [
       "of the envelope",
@@ -184,10 +184,10 @@ describe("a key twice is invalid_yaml at the second one, at each depth and in ea
     ["__proto__", settings("__proto__: a\n__proto__: b"), "invalid_yaml 11 spec.config.exporters.debug.__proto__"],
     ["of a merged map", settings("a: &a {b: 1, b: 2}\nc: {<<: *a}"), "invalid_yaml 10 spec.config.exporters.debug.a.b"],
   ];
-  test.each(twice)("%s", (_, files, expected) => {
+  test.each(twice)("for a duplicate key (%s)", (_, files, expected) => {
     expect(said(validate(files))).toEqual([expected]);
   });
-  test("a number and its text are two keys", () => {
+  test("but a number and the same digits in quotes are different keys", () => {
     expect(read('22: a\n"22": b')).toEqual(map(["22", "b"], [22, "a"]));
   });
 });
@@ -358,14 +358,14 @@ describe("non-string keys keep their type", () => {
     ["''", ""],
     ["'22'", "22"],
   ];
-  test.each(keys)("%s", (text, key) => {
+  test.each(keys)("the key %s has its type after rendering", (text, key) => {
     const files = settings(`mapping: {${text}: ssh}`);
     const [one, two] = [validate(files), validate(files)];
     expect(said(one)).toEqual([]);
     expect(rendered(one)).toBe(rendered(two));
     expect(read(`mapping: {${text}: ssh}`)).toEqual(map(["mapping", map([key, "ssh"])]));
   });
-  test("as parameters and through templates, too", () => {
+  test("also in parameters and through templates", () => {
     const verdict = validate({
       "blueprints/x.yaml": object(
         "Blueprint",
@@ -379,7 +379,7 @@ describe("non-string keys keep their type", () => {
     expect(rendered(verdict)).toContain("one: ssh");
   });
   const refused = ["? [a]\n: 1", "? {a: b}\n: 1", "? 9007199254740993\n: 1", "? .nan\n: 1"];
-  test.each(refused)("%j is refused clearly", (text) => {
+  test.each(refused)("the unsupported key in %j is rejected with one issue", (text) => {
     expect(validate(settings(text)).issues.filter(isBlocking)).toMatchObject([
       { code: expect.stringMatching(/^invalid_(yaml|value)$/) as string, line: 10 },
     ]);
@@ -428,12 +428,12 @@ describe("documents", () => {
     ["a file of comments", "# a\n   # b\n", []],
     ["a file of markers", "---\n---\n...\n", []],
   ];
-  test.each(layouts)("%s", (_, text, names) => {
+  test.each(layouts)("are read without errors from this layout: %s", (_, text, names) => {
     const verdict = validate({ "fleets/x.yaml": text, "fleets/z.yaml": "# nothing\n" });
     expect(said(verdict)).toEqual([]);
     expect(verdict.objects.map(({ name }) => name).filter((name) => /^[xyz]$/.test(name))).toEqual(names);
   });
-  test("a document without the envelope names file, line and what is missing", () => {
+  test("a document without an envelope gets an issue for each missing field, at its line", () => {
     expect(said(validate({ "fleets/x.yaml": `${x}---\n# here\n{a: 1}\n` }))).toEqual([
       "missing_field 11 apiVersion",
       "missing_field 11 kind",
@@ -447,7 +447,7 @@ describe("documents", () => {
     expect(verdict.issues.filter(isBlocking).map(({ line, code }) => `${line} ${code}`)).toContain("10 invalid_yaml");
     expect(verdict.issues.map(({ name, code }) => `${name} ${code}`)).toContain("y unknown_field");
   });
-  test("the same path in two documents: both are reported", () => {
+  test("errors at the same path in two documents are both reported", () => {
     const bad = x.replace("priority: 1", "priority: 9007199254740993");
     expect(said(validate({ "fleets/x.yaml": `${bad}---\n${y.replace("priority: 2", "priority: high")}` }))).toEqual([
       "invalid_value 7 spec.priority",
@@ -496,10 +496,10 @@ describe("scalars of a configuration: the core schema of YAML 1.2, with the coll
     ["! 5", "5"],
     ["!<tag:yaml.org,2002:str> 5", "5"],
   ];
-  test.each(scalars)("%s", (text, value) => {
+  test.each(scalars)("the scalar %s keeps its value through rendering", (text, value) => {
     expect(read(`a: ${text}\nb: 1`)).toEqual(map(["a", value], ["b", 1]));
   });
-  test("a handle that stands for the core tags", () => {
+  test("a custom TAG directive for the core tags is accepted", () => {
     const text = `%TAG !y! tag:yaml.org,2002:\n---\n${object("Fleet", "x", "selector: {}\npriority: !y!int '5'\nblueprint: !y!str base\n")}`;
     expect(said(validate({ "fleets/x.yaml": text }))).toEqual([]);
   });
@@ -521,7 +521,7 @@ describe("unusual but valid YAML", () => {
     ],
     ["a template over several lines in quotes", 'a: "{{ agent.os\n  | upcase }}"\n', "LINUX"],
     [
-      "a literal block that holds a template",
+      "a literal block that contains a template",
       "a: |\n  host={{ agent.hostName }}\n  os={{ agent.os }}\n",
       "host=one\nos=linux\n",
     ],
@@ -569,16 +569,16 @@ describe("unusual but valid YAML", () => {
       ["x*y", "a&b", "100%", "x@y", "b!", "a|b", "a>b", "-x", "a?b", "a,b"],
     ],
   ];
-  test.each(odd)("%s", (_, text, value) => {
+  test.each(odd)("is accepted and rendered correctly: %s", (_, text, value) => {
     expect((read(text) as Map<unknown, unknown>).get("a")).toEqual(value);
   });
 
-  test("hundreds of aliases and merges", () => {
+  test("hundreds of aliases and merges are accepted", () => {
     const many = Array.from({ length: 300 }, (_, k) => `  - {<<: *d, id: ${k}, ref: *d}`).join("\n");
     const all = read(`d: &d {x: 1, y: [2]}\nall:\n${many}`) as Map<string, unknown[]>;
     expect(all.get("all")).toHaveLength(300);
   });
-  test("an object in which everything is unusual", () => {
+  test("an object that uses unusual syntax throughout is accepted", () => {
     const text = `--- # ⚙\n"apiVersion" : 'myriarch.dev/v1alpha1'\n? kind\n: Fleet\nmetadata : { name : "x" , "labels":{"a b":"c"}, }\nspec: !!map\n  selector: {"matchExpressions":[{"key":"os.type","operator":"In","values":["linux",],},],}\n  priority:   0x10\n  blueprint: >-\n    base\n  parameters: {port: +80}\n...\n`;
     const verdict = validate({ "fleets/x.yaml": text });
     expect(said(verdict)).toEqual([]);
@@ -587,7 +587,7 @@ describe("unusual but valid YAML", () => {
 });
 
 test.each(["[${env:POD_IP}:8888]", "{endpoint: ${env:A}, b: 1}", "[/var/log/*.{log,txt}]", "{endpoint: [::1]:80}"])(
-  "%s is one issue, which says to quote the value",
+  "the unquoted value %s gives one issue, with a hint to quote it",
   (value) => {
     expect(validate(settings(`a: ${value}\nb: 1`)).issues.filter(isBlocking)).toMatchObject([
       { code: "invalid_yaml", line: 10, hint: expect.stringContaining("quote the whole value") as string },

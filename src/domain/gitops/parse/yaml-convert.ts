@@ -1,4 +1,4 @@
-/** The converter behind yaml-source.ts: one parsed document to plain data, aliases shared, every problem with its place. */
+/** Converts one parsed YAML document to plain data for yaml-source.ts, and reports each problem with its position. */
 import {
   isAlias,
   isMap,
@@ -29,7 +29,7 @@ export type Problem = Position & {
   path: string;
   message: string;
   hint?: string;
-  /** Number of the document among those of the file; absent when the text itself is broken. */
+  /** Index of the document in its file. Absent for syntax errors. */
   document?: number;
 };
 export type Path = readonly (string | number)[];
@@ -44,13 +44,13 @@ export type Place = {
 };
 /** Source details that the parsed data loses: a bare key, or a number that a collector parses differently. */
 type Spelling = { isBare?: true; number?: GoNumber; keyNumber?: GoNumber };
-/** By container, for the few members that have one. */
+/** The spellings of each map's or list's members. Most members have none. */
 export type Spellings = { members: WeakMap<object, Map<string | number, Spelling>>; hasNumbers: boolean };
 export type SourceDocument = Place & { data: Plain; spellings: Spellings };
 /** `collector`: the whole document is a collector configuration. */
 export type Content = "objects" | "collector";
 
-/** Nodes in one file after aliases and merges are expanded. */
+/** Maximum number of nodes in one file after aliases and merges are expanded. */
 export const MAX_NODES = 1_000_000;
 export const MAX_DEPTH = 128;
 
@@ -139,7 +139,7 @@ function pathOf(trail: Trail): (string | number)[] {
   return path.toReversed();
 }
 
-/** Converts one node. Aliased data is converted once and shared: what is bounded is its expanded size. */
+/** Converts one node. Aliased data is converted once and shared, but every use counts against the budget. */
 function convert(reader: Reader, node: unknown, trail: Trail): Converted {
   if (trail !== undefined && trail.depth > MAX_DEPTH) {
     const path = pathText(pathOf(trail).slice(0, 10));
@@ -165,7 +165,7 @@ function refuse(reader: Reader, trail: Trail, problem: Problem): Converted {
   return { value: null, nodes: 1 };
 }
 
-/** Counts what `converted` adds to the file. Beyond the budget everything becomes null, and one issue says why. */
+/** Charges `converted` to the file's node budget. Over budget, values become null and one `alias_bomb` is reported. */
 function spend(reader: Reader, node: unknown, trail: Trail, converted: Converted): Converted {
   const { budget } = reader;
   if (budget.nodes >= converted.nodes) {
@@ -179,7 +179,7 @@ function spend(reader: Reader, node: unknown, trail: Trail, converted: Converted
   return refuse(reader, trail, { code: "alias_bomb", ...reader.at(offsetOf(node)), path: "", message });
 }
 
-/** A container itself, before its members. */
+/** Charges one node for a map or list itself, without its members. */
 const spendOne = (reader: Reader, node: unknown, trail: Trail): number =>
   spend(reader, node, trail, { value: null, nodes: 1 }).nodes;
 
@@ -264,18 +264,20 @@ function setMember(map: PlainMap, key: string, value: Plain): void {
   else Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });
 }
 
-/** Built by definition, not by assignment, as `setMember`. */
+/** `Object.fromEntries` keeps `__proto__` as an ordinary key, as `setMember` does. */
 export const mapOf = (entries: readonly (readonly [string, Plain])[]): PlainMap => Object.fromEntries(entries);
 
 const isMergeKey = (pair: Pair): boolean =>
   isScalar(pair.key) && pair.key.source === "<<" && pair.key.type === "PLAIN" && pair.key.tag === undefined;
 
-/** Adds what `<<` names to `merged`, unless an earlier merge has it. Returns the nodes that this adds. */
+/**
+ * Adds the members of the `<<` value to `merged`, where earlier merges win. Returns the number of nodes in that value.
+ */
 function mergeInto(reader: Reader, merged: Map<string, Member>, pair: Pair, above: Trail): number {
   const before = reader.problems.length;
   const trail = below(above, "<<");
   const { value, nodes } = convert(reader, pair.value, trail);
-  // what could not be read has been reported, or the whole file is refused for its size
+  // The value's problem is already reported, or the whole file is rejected as too large.
   if (reader.problems.length > before || reader.budget.spent === true) return nodes;
   const sources = Array.isArray(value) ? value : [value];
   const at = offsetOf(pair.key);
@@ -295,7 +297,9 @@ function mergeInto(reader: Reader, merged: Map<string, Member>, pair: Pair, abov
   return nodes;
 }
 
-/** The encoded key, or none when it is not a scalar: collectors know no other keys. */
+/**
+ * Returns the encoded key. A map or list as key is reported and yields no key, because collectors accept only scalars.
+ */
 function convertKey(reader: Reader, node: unknown, trail: Trail): { key?: string; keyNumber?: GoNumber | undefined } {
   const { value, spelling } = convert(reader, node, below(trail, "?"));
   if (value !== null && typeof value === "object") {
@@ -322,7 +326,7 @@ function withSpelling(reader: Reader, node: Scalar, value: Plain): Converted {
   return { value, nodes: 1, spelling: { number } };
 }
 
-/** A value of a collector configuration: only there may an integer be larger than 2^53. */
+/** Whether the node is a value in a collector configuration, the only place where an integer may exceed 2^53. */
 function isCollectorValue({ content }: Reader, trail: Trail): boolean {
   if (trail?.member === "?") return false;
   const [first, second, , fourth] = pathOf(trail);
@@ -356,7 +360,7 @@ function convertScalar(reader: Reader, node: Scalar, trail: Trail): Plain {
 
 const keyText = (key: string): string => String(decodeKey(key));
 
-/** A path as people read it: `spec.fragments[0].config.receivers`. */
+/** Formats a path for messages: `spec.fragments[0].config.receivers`. */
 export const pathText = (path: Path): string =>
   path
     .map((member) => (typeof member === "number" ? `[${member}]` : `.${keyText(member)}`))

@@ -8,7 +8,7 @@ export type Explained = { offset: number; message: string; hint?: string };
 type Context = { text: string; offset: number; line: string; said: string };
 type Explain = (context: Context) => Omit<Explained, "offset"> & { offset?: number };
 
-/** One problem for the conflict markers of a merge, at the first of them, or undefined. */
+/** Reports the first Git conflict marker in `text`, if any. */
 export function conflictOf(text: string): Explained | undefined {
   const marker = /^<{7}(?: .*)?$/m.exec(text);
   if (marker === null) return undefined;
@@ -18,8 +18,8 @@ export function conflictOf(text: string): Explained | undefined {
 const STRAY_BRACKET = /flow-(?:map|seq)-start at node end/;
 
 /**
- * The parser reports a value that continues on a line with its own key twice, at the same position. After a stray
- * bracket it loses its place, and reports every later token.
+ * Drops follow-on errors. The parser reports a wrongly indented key twice at the same position, and after a stray
+ * bracket it reports every later token.
  */
 export function withoutEchoes(all: readonly YAMLError[]): YAMLError[] {
   const stray = all.findIndex(({ message }) => STRAY_BRACKET.test(message));
@@ -28,7 +28,7 @@ export function withoutEchoes(all: readonly YAMLError[]): YAMLError[] {
   return errors.filter(({ code, pos }) => code !== "MULTILINE_IMPLICIT_KEY" || !reported.has(pos[0]));
 }
 
-/** For `[${env:IP}:8888]`, `{endpoint: [::1]:80}` and the like. The result has no text of the file. */
+/** Explains unquoted values such as `[${env:IP}:8888]` and `{endpoint: [::1]:80}`, without quoting any of the file. */
 export function unquotedInBrackets({ pos: [offset], message }: YAMLError, text: string): Explained | undefined {
   if (!message.includes("between flow") && !STRAY_BRACKET.test(message)) return undefined;
   if (!/^(?:[^\s"'\]}][[{]|\]:)$/.test(text.slice(offset - 1, offset + 1))) return undefined;
@@ -39,7 +39,7 @@ export function unquotedInBrackets({ pos: [offset], message }: YAMLError, text: 
   };
 }
 
-/** What `error` means and where the author should look. */
+/** Rewrites a parser error, and moves its offset to where the author should look. */
 export function explainSyntax(error: YAMLError, document: Document, text: string): Explained {
   const [offset] = error.pos;
   const lineStart = text.lastIndexOf("\n", offset - 1) + 1;
@@ -51,7 +51,7 @@ export function explainSyntax(error: YAMLError, document: Document, text: string
   return { offset, ...explained, ...(isTemplate ? { hint: TEMPLATE_HINT } : {}) };
 }
 
-/** `key: {{ … }}` is a map in a map for YAML. */
+/** `key: {{ … }}` is an unquoted template, which YAML parses as nested maps. */
 const BARE_TEMPLATE = /(?:^|[:,[-])\s*\{[{%]/;
 export const TEMPLATE_HINT = 'quote a value that starts with a template: "{{ … }}"';
 
@@ -66,7 +66,7 @@ const startOfQuote = (document: Document, end: number): number => {
   return start;
 };
 
-/** Where the text of a line begins. */
+/** The offset of the first non-blank character on the error's line. */
 const textStart = ({ text, offset }: Context): number => {
   const lineStart = text.lastIndexOf("\n", offset - 1) + 1;
   return lineStart + (/^[ \t]*/.exec(text.slice(lineStart))?.[0].length ?? 0);
@@ -104,7 +104,7 @@ const missing: Explain = (context) => {
   return { message: "this line has no `: ` and is not part of a value", hint };
 };
 
-/** `a: b: c` in one line; or, far more often, a line that is indented as if it went on with the value before it. */
+/** Explains `a: b: c` on one line or, far more often, a key that is indented as if it continued the previous value. */
 const innerMap: Explain = ({ text, offset, line, said }) => {
   const lineEnd = text.indexOf("\n", offset);
   const rest = lineEnd === -1 ? text.slice(offset) : text.slice(offset, lineEnd);

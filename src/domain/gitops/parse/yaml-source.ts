@@ -53,7 +53,7 @@ export function readYaml(bytes: Uint8Array): YamlFile {
 export type Tokens = readonly CST.Token[];
 export const tokensOf = (text: string): Tokens => [...new Parser().parse(text)];
 
-/** The same data as a YAML 1.1 or 1.2 reader sees it: for checking that what we emit reads back equal. */
+/** Parses `text` as a YAML 1.1 or 1.2 reader would, to check that emitted YAML round-trips. Undefined on any error. */
 export function readBack(text: string | Tokens, version: "1.1" | "1.2"): Plain | undefined {
   const tokens = typeof text === "string" ? tokensOf(text) : text;
   // The converter finds duplicate keys, in less than quadratic time.
@@ -67,13 +67,13 @@ export function readBack(text: string | Tokens, version: "1.1" | "1.2"): Plain |
   return problems.length > 0 ? undefined : source.data;
 }
 
-/** The parser descends by recursion; nesting that exhausts the stack is the file's fault, not ours. */
+/** Returns undefined if the file is nested so deeply that the recursive parser overflows the stack. */
 function parse(text: string): Document.Parsed[] | undefined {
   try {
     const parsed = parseAllDocuments(text, {
       version: "1.2",
       schema: "core",
-      uniqueKeys: false, // ours name both places and see through aliases
+      uniqueKeys: false, // our own check reports both positions and resolves aliases
       resolveKnownTags: false,
       intAsBigInt: true,
       prettyErrors: false,
@@ -86,7 +86,7 @@ function parse(text: string): Document.Parsed[] | undefined {
   }
 }
 
-/** More of one file are consequences of the first ones. */
+/** Limit per document. Further errors are usually caused by the first ones. */
 const MAX_SYNTAX_PROBLEMS = 20;
 /** Explaining an error can take a pass over the document. */
 const MAX_EXPLAINED = 200;

@@ -6,7 +6,10 @@ import type { ImageVersion } from "../plan-import.ts";
 import { RESOURCE, type Embedded } from "./embedded.ts";
 import { listAt, shareNamespace, textAt, type Manifest } from "./manifests.ts";
 
-/** `configVolumes` hold the configuration itself. A resource's `spec` has the same fields as a container. */
+/**
+ * `configVolumes` names the volumes that contain the configuration. `spec` is a container, or the spec of an
+ * OpenTelemetryCollector, which has the same fields.
+ */
 export type Container = { workload: Manifest; spec: unknown; configVolumes: string[]; volumes: unknown[] };
 
 export function containersOf({ object, key }: Embedded, objects: readonly Manifest[]): Container[] {
@@ -40,7 +43,9 @@ export function containersOf({ object, key }: Embedded, objects: readonly Manife
 export const isStateful = ({ workload: { kind, data } }: Container): boolean =>
   kind === "StatefulSet" || (kind === RESOURCE && textAt(data, "spec", "mode") === "statefulset");
 
-/** A Deployment's old ReplicaSets name images that no longer run. */
+/**
+ * Whether the object's owner is also in the input. Such objects are skipped, because old ReplicaSets name stale images.
+ */
 const isOwnedWithin = ({ data }: Manifest, objects: readonly Manifest[]): boolean =>
   listAt(data, "metadata", "ownerReferences").some((owner) =>
     objects.some(({ kind, name }) => kind === textAt(owner, "kind") && name === textAt(owner, "name")),

@@ -8,7 +8,7 @@ import { listAt, nodeAt, shareNamespace, textAt, type Manifest, type Manifests }
 
 export const RESOURCE = "OpenTelemetryCollector";
 
-/** `key` is the ConfigMap's key, and empty for a resource. */
+/** `key` is the ConfigMap's key, and is empty for an OpenTelemetryCollector. */
 export type Embedded = Pick<Source, "text" | "fileLine" | "lines"> & { object: Manifest; key: string };
 
 export function findEmbedded({ objects, lineOf }: Manifests): Embedded[] {
@@ -44,7 +44,7 @@ const isGenerated = (configMap: Manifest, objects: readonly Manifest[]): boolean
       objects.some((it) => it.kind === RESOURCE && it.name === textAt(owner, "name") && shareNamespace(it, configMap)),
     );
 
-/** A broken configuration counts, so that its error is reported. */
+/** Also true for a configuration with syntax errors, so that the import reports them. */
 function isConfiguration(text: string): boolean {
   if (!text.includes("pipelines") || !text.includes("exporters")) return false;
   const { contents, errors } = parseDocument(toStandardYaml(text), {

@@ -1,4 +1,7 @@
-/** Describes the parts of Kubernetes objects that a blueprint cannot hold. Values can be secrets, so it lists names. */
+/**
+ * Describes the parts of Kubernetes objects that a blueprint cannot express. Lists only names, because values can be
+ * secrets.
+ */
 import { isMap } from "../../agents/config-compare.ts";
 import { valueAt } from "../../value-at.ts";
 import type { Container } from "./containers.ts";

@@ -91,7 +91,7 @@ function respellInFlow(token: string, before = " ", after = " "): string {
   return isString ? `'${token.replaceAll("'", "''")}'` : respellToken(token, before, after);
 }
 
-/** Bounds the growth of the text. */
+/** Caps the added indentation, so that the rewritten text cannot grow without limit. */
 const MAX_INDENT = 200;
 
 /** Indents continuation lines more than the key or dash in `lineHead`. */

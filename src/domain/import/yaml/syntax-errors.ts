@@ -1,4 +1,4 @@
-/** Says how to fix a syntax error. Unlike the parser's messages, these never quote the text, which can hold secrets. */
+/** Explains syntax errors. Unlike the parser's messages, these never quote the file, which can contain secrets. */
 import type { Document, YAMLError } from "yaml";
 import {
   conflictOf,
@@ -30,7 +30,7 @@ export function firstSyntaxError(document: Document, text: string): Explained | 
   return error && (conflictOf(text) ?? noBreakError(text) ?? explain(error, document, text));
 }
 
-/** The explanations of `validate` for these have no text of the file. */
+/** Error codes for which the messages of `validate` are reused, because they quote nothing from the file. */
 const SHARED = new Set(["BAD_INDENT", "TAB_AS_INDENT", "MULTILINE_IMPLICIT_KEY", "BLOCK_AS_IMPLICIT_KEY"]);
 
 const OWN: Partial<Record<YAMLError["code"], [message: string, hint: string]>> = {

@@ -113,11 +113,11 @@ test.each([
   ["it has reported for less", { reportedMs: NOW, oldestMs: NOW - 5_000 }, "waits"],
   ["its only report covers its first seconds", { reportedMs: NOW - 50_000, oldestMs: NOW - 55_000 }, "waits"],
   ["its reports are from before its absence", { reportedMs: NOW - 600_000, oldestMs: NOW - 900_000 }, "waits"],
-])("a host that has just connected, when %s", (_, flow, answer) => {
+])("a host that has just connected waits for a baseline only if it needs one: %s", (_, flow, answer) => {
   expect(admit({ ...READY, host: { ...host, flow: { ...unmeasured, ...flow } } }).is).toBe(answer);
 });
 
-test("a host that has yet to report is asked about again when it can have been measured", () => {
+test("a host that has not reported yet is checked again when its baseline can be complete", () => {
   const facts = { ...READY, host: { ...host, connectedMs: NOW, flow: unmeasured } };
   expect(admit(facts)).toMatchObject({ code: "baseline", untilMs: NOW + 30_000 });
 });
@@ -128,7 +128,7 @@ test("a host is refused only when nothing else makes it wait", () => {
   expect(admit({ ...READY, ...CAUSES.blocked, offer: refused }).is).toBe("waits");
 });
 
-test("each offer takes a slot, unless its host has nothing to lose", () => {
+test("a first configuration takes a slot only if the host was adopted", () => {
   const slotsAfter = (isAdopted: boolean): number =>
     afterOffer(queue, { ...READY, intent: intentFor("first_config", { isAdopted }) }, 0).slots.inFlight;
   expect([slotsAfter(false), slotsAfter(true)]).toEqual([1, 2]);

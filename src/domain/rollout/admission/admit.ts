@@ -1,6 +1,6 @@
 /**
- * The one decision whether a host gets an offer (docs/adr/0024). It is asked when an offer is opened, again when it is
- * sent, and by `explain`. The table in docs/reference/blockers.md is tested against `WAITS`.
+ * The only place that decides whether a host gets an offer (docs/adr/0024). It is called when an offer is opened, again
+ * when it is sent, and by `explain`. The table in docs/reference/blockers.md is tested against `WAITS`.
  */
 import { allows, blocking, describeBlockers, type Blocker, type Intent, CHECKED_INTENTS } from "../blockers.ts";
 import type { GateVerdict } from "../verdict.ts";
@@ -13,52 +13,57 @@ export type HostReadiness = {
   isConnected: boolean;
   wave: number | null;
   notBeforeMs: number | null;
-  /** It has another open offer, or another attempt in flight. */
+  /** The host has another open offer, or another attempt in flight. */
   isBusy: boolean;
-  /** Its first install is still in the health check, which a configuration would disturb. */
+  /** The host's first install is still in the health check, which a configuration would disturb. */
   isInstalling: boolean;
-  /** No reachable depot has the archive that it needs. */
+  /** No reachable depot has the archive that the host needs. */
   isArchiveLost: boolean;
-  /** The intent of a first configuration or a late rollback that its catch-up has yet to offer. */
+  /** Set if the fleet's catch-up still has to offer this host a first configuration or a late rollback. */
   dueFirst: Intent | null;
-  /** Null: the policy names no failure domain. */
+  /** Null if the policy names no failure domain. */
   failureDomain: string | null;
-  /** It runs a configuration of its own that receives data, and is about to get its first one from Myriarch. */
+  /** The host already receives data with its own configuration, and is about to get its first one from Myriarch. */
   isAdopted: boolean;
-  /** A check needs its updater: the policy checks data flow, or the configuration has references. */
+  /**
+   * The host's updater is needed for a check, because the policy checks data flow or the configuration has references.
+   */
   needsUpdater: boolean;
   isUpdaterConnected: boolean;
   connectedMs: number;
-  /** Null: its data flow is not checked, or its updater reports none. */
+  /** Null if the host's data flow is not checked, or its updater reports none. */
   flow: BaselineFacts | null;
 };
 
-/** What the rollout's other hosts, and the fleet's, mean for the next offer. */
+/** Facts about the other hosts of the rollout and the fleet that can delay the next offer. */
 export type QueueFacts = {
   slots: Slots;
   /** When the policy's `spacing` allows the next offer. */
   spacedMs: number;
   /** The failure domains with an attempt in flight. */
   busyDomains: readonly string[];
-  /** About the hosts that have the change already. */
+  /** The gates' verdict on the hosts that already have the change. */
   evidence: GateVerdict;
   catchUpBlockers: readonly Blocker[];
-  /** Hosts wait for the one that tries the fleet's first configuration. */
+  /** One host is trying the fleet's first configuration, and the others must wait for it. */
   hasFirstTrial: boolean;
   /** The change removes something with traffic, and no user has confirmed that. */
   awaitsConfirmation?: boolean;
   /** Hosts that keep the old state until a changed host has delivered their traffic. */
   kept?: readonly string[];
-  /** In a rollback: the newest wave with a host that is returning, or can. */
+  /** In a rollback, the latest wave with a host that is rolling back or is ready to. */
   returningWave: number | null;
 };
 
-/** A caller passes the groups of facts that apply: an offer that is open already has its slot. */
+/**
+ * Callers pass only the groups of facts that apply. For example, an open offer already has its slot and needs no
+ * `queue`.
+ */
 export type AdmissionFacts = {
   intent: Intent;
   blockers: readonly Blocker[];
   nowMs: number;
-  /** It completes or undoes an update that has begun, which no blocker stops. */
+  /** The offer completes or reverts an update that has begun. No blocker stops such an offer. */
   isUnderWay?: boolean;
   host?: HostReadiness;
   queue?: QueueFacts;
@@ -71,9 +76,9 @@ export type Admission = { is: "admitted" } | Wait | ({ is: "refused" } & Refusal
 
 type Rule = {
   message: string;
-  /** A number: the host waits, and is checked again at that time. */
+  /** Returns whether the host must wait, or a timestamp in milliseconds until which it must wait. */
   applies: (facts: AdmissionFacts) => boolean | number;
-  /** The hosts behind this one wait too. */
+  /** If set, the hosts later in the queue wait too. */
   stopsQueue?: true;
 };
 
@@ -82,7 +87,7 @@ const UPDATER_START_MS = 90_000;
 
 const takesSlot = ({ intent }: AdmissionFacts): boolean => !NEW_HOST_INTENTS.includes(intent);
 
-/** In the order in which they are checked. */
+/** The reasons for which a host can wait, in the order in which they are checked. */
 export const WAITS = {
   token_scope: {
     message: "the host's enrollment token or client certificate does not allow this fleet",
@@ -107,7 +112,7 @@ export const WAITS = {
     message: "the host's first install is still in its health check",
     applies: ({ host }) => host?.isInstalling === true,
   },
-  // A canary must prove its version together with a configuration.
+  // A canary's new version must be tested with a configuration, so the first configuration goes first.
   first_config: {
     message: "the fleet's catch-up first configures or returns this host",
     applies: ({ host, queue }) => host?.dueFirst != null && allows(queue?.catchUpBlockers ?? [], host.dueFirst),
@@ -191,7 +196,7 @@ export function admit(facts: AdmissionFacts): Admission {
 
 export const stopsQueue = ({ code }: Wait): boolean => "stopsQueue" in WAITS[code];
 
-/** Only a host with nothing to lose is new. The first configuration of any other is an ordinary catch-up. */
+/** An adopted host already carries traffic, so its first configuration is an ordinary catch-up, with all its waits. */
 export const intentFor = (planned: Intent, { isAdopted }: Pick<HostReadiness, "isAdopted">): Intent =>
   isAdopted && NEW_HOST_INTENTS.includes(planned) ? "catch_up" : planned;
 

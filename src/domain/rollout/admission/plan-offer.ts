@@ -9,25 +9,27 @@ import type { Direction, OfferPart } from "../phases.ts";
 import { stepBackOf, type GoodVersion, type StepBack } from "../rollback-target.ts";
 
 export type OfferedHost = OfferHost & {
-  /** Null: the platform's artifact is not there yet, or its release was revoked. */
+  /** Null if the platform's artifact does not exist yet, or its release was revoked. */
   artifactState: "verified" | "fetching" | "failed" | null;
   /** What the collector reports now. */
   version: string;
   config: string | null;
   configStatus: number;
   updaterConnected: boolean;
-  /** It is still in this fleet. */
+  /** The host still belongs to this fleet. */
   isMember: boolean;
-  /** Null: no unfinished rollout has changed its version, or the server cannot return it. */
+  /**
+   * The host's last known good version. Null if no unfinished rollout changed it, or the server cannot roll it back.
+   */
   good: GoodVersion | null;
   target: TargetChange;
 };
-/** `distribution`: the fleet's. `carrier`: the executor that would install a version. */
+/** `distribution` is the fleet's distribution. `carrier` is the executor that would install a version. */
 export type OfferSetting = { direction: Direction; distribution: string | null; carrier: CarrierKind };
 export type Refusal = { code: ErrorCode | CancelCode; message: string };
 export type PlannedOffer = {
   target: TargetChange;
-  /** Null: the host is at the desired state. */
+  /** The part to offer next. Null if the host is already in the desired state. */
   part: OfferPart | null;
   stepBack: StepBack | undefined;
   refusal: Refusal | undefined;
@@ -45,7 +47,7 @@ export function planOffer(read: OfferedHost, setting: OfferSetting): PlannedOffe
   return { target: host.target, part, stepBack, refusal, isReady: part !== "package" || canInstall(host, carrier) };
 }
 
-/** What a version needs before it is offered. Without a usable executor it waits, and the rollout says why. */
+/** Whether a version can be offered: it needs a verified artifact and a usable executor. Otherwise the host waits. */
 export const canInstall = ({ artifactState, updaterConnected }: OfferedHost, carrier: CarrierKind): boolean =>
   artifactState === "verified" && (carrier === "job" || (carrier === "updater" && updaterConnected));
 

@@ -15,11 +15,11 @@ test.each<[string, number[], string, number | null]>([
   ["result > 0", [1, Infinity], "inconclusive", null],
   ["result > 0", [Number.NaN, 0], "failed", 0],
   ["result > 0", [], "inconclusive", null],
-])("%s of %j is %s", (condition, values, outcome, value) => {
+])("the condition %s with the values %j is %s", (condition, values, outcome, value) => {
   expect(evaluateResult(condition, of(values))).toMatchObject({ outcome, value });
 });
 
-test("a message names the failing series, and stays one short line whatever its labels hold", () => {
+test("a message names the failing series, and stays one short line whatever its labels contain", () => {
   const labels = { host: `web-1\n\u001b[2J${"x".repeat(5_000)}` };
   const { message } = evaluateResult("result > 0", { series: [{ labels, value: 0 }] });
   expect(message).toMatch(/^0 for \{host=web-1 [ -~…]{1,200}$/);
@@ -40,7 +40,7 @@ test.each([
   expect(evaluateResult("result >= 0", readResponse(status, body)).outcome).toBe("inconclusive");
 });
 
-test("notes that are not warnings do not spoil a result", () => {
+test("info annotations in a response do not make the result inconclusive", () => {
   const body = vector(ONE, { infos: ["metric might not be a counter"], warnings: [] });
   expect(evaluateResult("result >= 0", readResponse(200, body)).outcome).toBe("passed");
 });

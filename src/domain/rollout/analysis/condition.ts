@@ -59,7 +59,7 @@ function seriesText({ labels, value }: Series): string {
   return pairs.length === 0 ? String(value) : `${value} for {${oneLine(pairs.join(", "), MAX_LABELS)}}`;
 }
 
-/** Text from the provider is stored, shown and sent in notifications. */
+/** Truncates and sanitizes text from the provider, because it is stored, shown and sent in notifications. */
 export function oneLine(text: string, max: number): string {
   const line = text
     .slice(0, max)

@@ -56,7 +56,7 @@ test("a due time never repeats, and only the last measurements are kept", () => 
   expect(check).toMatchObject({ dueMs: 25 * 60_000, measurements: { length: 10 } });
 });
 
-test("resume overrides the checks that hold, and the others must still pass", () => {
+test("resume overrides the checks that hold the rollout, and the others must still pass", () => {
   const checks = overrideChecks([...after("-"), ...after("?"), ...after("+")]);
   expect(checks.map(({ state }) => state)).toEqual(["overridden", "overridden", "running"]);
   expect(analysisVerdict(checks, 0).is).toBe("wait");

@@ -11,11 +11,11 @@ export type StartedCheck = FrozenCheck & {
   dueMs: number | null;
   passed: number;
   failed: number;
-  /** The numbers of the failed ones among the last `count` conclusive measurements. Absent in rows of 0.2.0. */
+  /** The sequence numbers of the failures among the last `count` conclusive measurements. Absent in rows from 0.2.0. */
   recentFailures?: number[];
   /** The number of consecutive inconclusive measurements. */
   inconclusive: number;
-  /** The latest ones, oldest first. */
+  /** The latest measurements, oldest first. */
   measurements: Measurement[];
 };
 

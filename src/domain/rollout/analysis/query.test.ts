@@ -16,7 +16,7 @@ test.each([
   ['up{v=~"{{ version }}"}', 'up{v=~"(?:0\\\\.161\\\\.0)"}'],
   [`up{a="{{ wave }}", b='{{ wave }}'}`, `up{a="it's \\"new\\"", b='it\\'s "new"'}`],
   ['count({job=~"a{2}#"}) >= bool 1', 'count({job=~"a{2}#"}) >= bool 1'],
-])("%s is filled in", (template, query) => {
+])("the query %s is rendered with its variables escaped", (template, query) => {
   expect(renderQuery(template, values)).toEqual({ query });
 });
 
@@ -32,7 +32,7 @@ test.each([
   'label_replace(up, "a", "b", "h", "{{ fleet }}")',
   'up == "{{ fleet }}"',
   'up{"{{ fleet }}"="a"}',
-])("%s is refused", (template) => {
+])("the unsafe or malformed query %s is refused", (template) => {
   expect(queryProblem(template)).toEqual(expect.any(String));
   expect(renderQuery(template, values)).toHaveProperty("problem");
 });
@@ -41,6 +41,6 @@ test.each<[string, Partial<Values>]>([
   ["no host has a name", { hosts: [""] }],
   ["= meets several versions", { version: ["0.160.0", "0.161.0"] }],
   ["the query exceeds its limit", { hosts: Array.from({ length: 10_000 }, (_, i) => String(i).padEnd(110, "x")) }],
-])("nothing is sent when %s", (_name, change) => {
+])("no query is rendered when %s", (_name, change) => {
   expect(renderQuery('up{h=~"{{ hosts }}", v="{{ version }}"}', { ...values, ...change })).toHaveProperty("problem");
 });

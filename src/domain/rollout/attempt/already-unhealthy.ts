@@ -1,6 +1,7 @@
 /**
- * A collector that was down or unhealthy before its offer says nothing against the change. It gets the offer, which may repair
- * it. If it stays unhealthy, its attempt ends with the class `already_unhealthy`, which no threshold counts.
+ * A collector that was down or unhealthy before its offer is no evidence of a bad change. It still gets the offer,
+ * which may repair it. If it stays unhealthy, its attempt ends with the class `already_unhealthy`, which no threshold
+ * counts.
  */
 import type { FailureClass } from "../../brand.ts";
 import { UNHEALTHY_FOR_MS } from "../host-watch.ts";
@@ -8,15 +9,17 @@ import { hasConfig } from "./applied-config.ts";
 import { CONFIG_STATUS, goalOf, type Evidence, type TargetChange, type Transition } from "./attempt-facts.ts";
 import { newlyUnhealthy } from "./evaluate-health-wait.ts";
 
-/** In a target's `unhealthyBefore`: the collector itself, and not only some of its components. */
+/** The entry in a target's `unhealthyBefore` that means the whole collector was unhealthy, not only some components. */
 export const WHOLE_COLLECTOR = "*";
 export const wasUnhealthy = ({ unhealthyBefore }: TargetChange): boolean => unhealthyBefore.includes(WHOLE_COLLECTOR);
 
-/** What an unhealthy collector does with any offer. A failed download, for example, has another cause. */
+/**
+ * Failure classes that an unhealthy collector causes with any offer. Others, such as a failed download, count as usual.
+ */
 const SYMPTOMS: readonly FailureClass[] = ["health", "configuration", "no_data", "timeout", "rollback_failed"];
 const BEFORE = "already_unhealthy: the collector was unhealthy before its update";
 
-/** `evaluate` has the rules for a healthy host. */
+/** Wraps `evaluate`, the normal evaluation, and reclassifies the failures that the earlier ill health explains. */
 export function evaluateAlreadyUnhealthy(
   at: Evidence,
   evaluate: (at: Evidence) => Transition | undefined,
@@ -31,7 +34,9 @@ export function evaluateAlreadyUnhealthy(
   return { ...next, failureClass, error: error.startsWith(BEFORE) ? error : `${BEFORE}; ${error}` };
 }
 
-/** A repaired collector is healthy by then. Waiting for the attempt's deadline would only keep its slot. */
+/**
+ * When the change should have repaired the collector. Waiting longer, until the attempt's deadline, would waste a slot.
+ */
 export const repairDeadlineMs = ({ target, attempt, timing }: Evidence): number | null =>
   wasUnhealthy(target) && attempt.phase === "health_wait"
     ? attempt.sinceMs + timing.healthWaitMs + UNHEALTHY_FOR_MS

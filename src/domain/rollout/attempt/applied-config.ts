@@ -2,7 +2,7 @@
 import { UNANSWERED_MS } from "../../agents/config-state.ts";
 import { CONFIG_STATUS, type CollectorFacts } from "./attempt-facts.ts";
 
-/** `waitedMs`: how long an answer to the offer was waited for. */
+/** `waitedMs` is how long the server has waited for a response to the offer. */
 export function hasConfig(collector: CollectorFacts, hash: string, waitedMs: number): boolean {
   if (collector.configHash === hash && collector.configStatus !== CONFIG_STATUS.unset)
     return collector.configStatus === CONFIG_STATUS.applied;

@@ -7,7 +7,7 @@ import type { Direction, InFlightPhase, OfferPart, Phase } from "../phases.ts";
 /** RemoteConfigStatuses of OpAMP. */
 export const CONFIG_STATUS = { unset: 0, applied: 1, applying: 2, failed: 3 } as const;
 
-/** Hashes are hexadecimal. */
+/** The change planned for one target. `fromConfig` and `toConfig` are hexadecimal hashes. */
 export type TargetChange = {
   fromVersion: string | null;
   toVersion: string | null;
@@ -17,7 +17,7 @@ export type TargetChange = {
   /** In this attempt the updater replaces version and configuration together. */
   paired?: boolean;
 };
-/** What the data flow check asks of the health wait. */
+/** The data flow check's effect on the health wait: `checking` extends it, and `regressed` fails it. */
 export type AttemptFlow = { is: "checking" } | { is: "regressed"; error: string };
 export type AttemptFacts = {
   phase: InFlightPhase;
@@ -33,34 +33,37 @@ export type AttemptFacts = {
   silentFromMs: number | null;
   /** Collector processes that exited unexpectedly during the health wait. */
   exitedPids?: readonly string[];
-  /** Null or absent: the check is off, or has nothing against a success. */
+  /** Null or absent if the data flow check is off, or does not prevent a success. */
   flow?: AttemptFlow | null;
   failureClass: FailureClass | null;
   error: string;
-  /** Start times of host attempts that other attempts have taken, and of the one that was known when this one was offered. */
+  /**
+   * Start times of updater attempts that must not be matched to this attempt: those already matched to other attempts,
+   * and the one that was reported before this offer.
+   */
   takenNanos: readonly bigint[];
 };
 export type OfferFacts = {
   direction: "forward" | "back" | "take_back";
   packagesHash: string | null;
   sent: boolean;
-  /** The configuration that it carries. */
+  /** The hash of the configuration that the offer carries. */
   config?: string | null;
-  /** Why it is never sent: the host cannot resolve a reference that it adds. */
+  /** Set if the offer adds a reference that the host cannot resolve, and so is never sent. The text explains why. */
   unresolved?: string | null;
   /** The executor job, if the updater does not install this version. */
   handover?: HandoverFacts | null;
 };
-/** Where an executor other than the updater is with one host. */
+/** The state of an AWX job or a webhook request for one host. */
 export type HandoverFacts = {
   type: "awx" | "webhook";
   executor: string;
-  /** `waiting`: not handed over yet. `failed`: the host does not get it this way. */
+  /** `waiting`: not yet sent to the executor. `handed`: accepted by it. `failed`: it will not install the version. */
   state: "waiting" | "handed" | "failed";
   /** The job's display name, such as `job 42`, or null. */
   name: string | null;
   handedMs: number | null;
-  /** When the job is over at the latest. */
+  /** When the job times out. */
   deadlineMs: number | null;
   endedMs: number | null;
   /** Why the job failed or is blocked. */
@@ -77,14 +80,16 @@ export type CollectorFacts = {
   configHash: string | null;
   configStatus: number;
   configError: string;
-  /** Pipelines in its health report, and those of the configuration that it should run; null: not known. */
+  /**
+   * The pipelines in the health report. `expectedPipelines` are those of the desired configuration. Null if unknown.
+   */
   pipelines?: readonly string[] | null;
   expectedPipelines?: readonly string[] | null;
   /** A configuration that the collector rejected, regardless of its current status. */
   failedConfig?: { hash: string; error: string } | null;
-  /** The sent configuration that the effective one fully contains. */
+  /** The hash of the sent configuration that the collector's effective configuration fully contains. */
   effectiveOf?: string | null;
-  /** Components of the configuration that it should get, and does not have. */
+  /** Components that the new configuration needs and the collector's build lacks. */
   missing?: readonly string[] | null;
 };
 export type PackageStatus = {
@@ -104,12 +109,14 @@ export const isRecovered = (status: PackageStatus | null, version: string | null
 export type UpdaterFacts = { attempt: UpdateAttempt | null; packageStatus: PackageStatus | null };
 export type Timing = { healthWaitMs: number; targetTimeoutMs: number; targetMaxTimeMs: number | null };
 
-/** What has worked on the host. The lists are only read while it reports a failed configuration. */
+/**
+ * States that have worked on the host before. The lists are read only while the host reports a failed configuration.
+ */
 export type WorkedBefore = {
-  /** What it ran when a rollback's attempt began. */
+  /** The version that the host ran when a rollback's attempt began. `config` is its configuration at that time. */
   version: string | null;
   config: string | null;
-  /** Configurations that have passed a health wait there and were not stopped, newest first. */
+  /** Configurations that have passed a health wait on the host and were not stopped, newest first. */
   earlierConfigs: readonly string[];
   /** The configurations that this attempt has reverted to so far. */
   reverts: readonly string[];
@@ -136,7 +143,7 @@ export type Opening = {
 export type Transition = {
   phase: Phase;
   part?: OfferPart;
-  /** Something moved: the deadline starts again. */
+  /** True if the attempt made progress, which restarts its deadline. */
   progress?: boolean;
   deadlineMs?: number | null;
   hostAttemptNanos?: bigint;
@@ -148,7 +155,7 @@ export type Transition = {
   notBeforeMs?: number;
   failureClass?: FailureClass;
   error?: string;
-  /** The open offer closes, because of this. */
+  /** If set, the open offer is closed with this reason. */
   close?: string;
   open?: Opening;
   /** The attempt can still be withdrawn, by offering the host its current version. */
@@ -166,8 +173,8 @@ export const goalOf = (target: TargetChange, direction: Direction): Goal => {
 };
 
 /**
- * Order of the parts. Paired, the package comes first and carries the configuration; the second part only confirms it.
- * Otherwise an upgrade starts with the package, a downgrade with the configuration.
+ * The order in which the parts are offered. For a paired target, the package comes first and carries the configuration;
+ * the second part only confirms it. Otherwise an upgrade starts with the package, a downgrade with the configuration.
  */
 export function partsOf(target: TargetChange, direction: Direction): OfferPart[] {
   const goal = goalOf(target, direction);
@@ -179,7 +186,7 @@ export function partsOf(target: TargetChange, direction: Direction): OfferPart[]
   return isDown ? ["config", "package"] : ["package", "config"];
 }
 
-/** The configuration that a package offer of `version` carries; null: none. */
+/** The configuration that a package offer of `version` carries, or null if it carries none. */
 export function configPairedWith(target: TargetChange, version: string | null): string | null {
   if (target.paired !== true || version === null) return null;
   if (version === target.toVersion) return target.toConfig;

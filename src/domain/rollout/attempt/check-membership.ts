@@ -4,9 +4,9 @@ import type { Phase } from "../phases.ts";
 export type MembershipFacts = {
   /** The target's agent still exists. */
   isKnown: boolean;
-  /** UID that its host came back as. */
+  /** The new agent's UID, if the host registered again. */
   successor: string | null;
-  /** Where it belongs now; null: nowhere. */
+  /** The host's current fleet, or null if it has none. */
   fleet: string | null;
   /** A rollback follows its host into any fleet. */
   isRollback?: boolean;
@@ -18,7 +18,7 @@ export type MembershipVerdict = {
   finishes: boolean;
 };
 
-/** Undefined: it stays a target of `fleet`. */
+/** Returns undefined if the host remains a target of `fleet`. */
 export function checkMembership(fleet: string, phase: Phase, facts: MembershipFacts): MembershipVerdict | undefined {
   if (!facts.isKnown) return { code: "deleted", message: "the agent was deleted", finishes: false };
   if (facts.successor !== null)

@@ -14,11 +14,26 @@ const host: OfferHost = {
 
 describe("a configuration that the collector cannot run", () => {
   test.each([
-    ["is not offered, and says what is missing", {}, { version: null, config: "bb" }, "incompatible"],
-    ["is judged when a newer version that may bring it runs", {}, { version: "0.162.0", config: "bb" }, undefined],
+    [
+      "is refused with a message that names the missing components",
+      {},
+      { version: null, config: "bb" },
+      "incompatible",
+    ],
+    [
+      "is not refused with an upgrade, because the new version may have the components",
+      {},
+      { version: "0.162.0", config: "bb" },
+      undefined,
+    ],
     ["is not offered when the version runs already", {}, { version: "0.161.0", config: "bb" }, "incompatible"],
-    ["is not offered on the way down: it comes first", {}, { version: "0.160.0", config: "bb" }, "incompatible"],
-    ["does not matter for a version alone", {}, { version: "0.162.0", config: null }, undefined],
+    [
+      "is refused with a downgrade, because the configuration is sent first",
+      {},
+      { version: "0.160.0", config: "bb" },
+      "incompatible",
+    ],
+    ["does not block an offer that changes only the version", {}, { version: "0.162.0", config: null }, undefined],
     ["is offered when nothing is missing", { missing: [] }, { version: null, config: "bb" }, undefined],
     ["is offered when nothing is known", { missing: null }, { version: null, config: "bb" }, undefined],
   ])("%s", (_, change, goal, code) => {

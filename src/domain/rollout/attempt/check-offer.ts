@@ -17,7 +17,7 @@ export type OfferHost = {
   os: string;
   arch: string;
   capabilities: bigint;
-  /** What it reports now. */
+  /** The version that the collector currently reports. */
   version?: string;
   /** Components of the configuration to offer that its collector does not have. */
   missing?: readonly string[] | null;
@@ -28,8 +28,8 @@ export type OfferHost = {
 export type Refusal = { code: ErrorCode; message: string };
 
 /**
- * Undefined: it can be offered. `distribution` is the fleet's, `carrier` is the executor that would install the
- * version.
+ * Returns undefined if the goal can be offered. `distribution` is the fleet's distribution, and `carrier` is the
+ * executor that would install the version.
  */
 export function refuseOffer(
   host: OfferHost,
@@ -48,7 +48,7 @@ export function refuseOffer(
 
 const MAX_NAMED = 10;
 
-/** Another build will run the configuration, and may have what is missing. */
+/** Whether the version changes before or with the configuration. The new build may then have the missing components. */
 function isPackageFirst({ version = "", updaterFeatures }: OfferHost, goal: Goal, carrier: CarrierKind): boolean {
   if (goal.version === null || goal.version === version) return false;
   return version === "" || compareVersions(goal.version, version) > 0 || isPaired(goal, updaterFeatures, carrier);

@@ -15,8 +15,9 @@ export const isPaired = (goal: Goal, features: unknown, carrier: CarrierKind): b
   goal.version !== null && goal.config !== null && carrier === "updater" && acceptsHandover(features);
 
 /**
- * Whether the host moved to another pair after a target that changes only one half was planned: an aborted rollout lets a
- * handover finish. Offering that half now would mix two pairs.
+ * Whether a target that changes only the version or only the configuration is stale, because both have changed on the
+ * host since it was planned. That happens when a handover finishes after its rollout was aborted. The offer would then
+ * combine a version and a configuration that do not belong together.
  */
 export function isStaleHalf(target: TargetChange, host: { version: string; config: string | null }): boolean {
   if ((target.toVersion === null) === (target.toConfig === null) || target.fromConfig === null) return false;

@@ -92,7 +92,9 @@ const evidence = (change: {
   nowMs: change.nowMs ?? NOW,
 });
 
-/** What a host can report while an attempt of a package is in this phase. A new phase does not compile until its row is here. */
+/**
+ * The events during a package attempt. `PACKAGE_TABLE` gives the next phase for each, and must have a row per phase.
+ */
 type Seen =
   | "nothing"
   | "same step"
@@ -173,9 +175,9 @@ const PACKAGE_TABLE: Record<
 };
 const ORDER = ["downloading", "verifying", "installing", "restarting", "health_check", "rolling_back"] as const;
 
-describe("a package: each phase against each report [U56]", () => {
+describe("the next phase of a package attempt, by phase and report [U56]", () => {
   for (const [phase, row] of Object.entries(PACKAGE_TABLE)) {
-    test.each(Object.entries(row))(`${phase}, %s → %s`, (seen, cell) => {
+    test.each(Object.entries(row))(`in phase ${phase}, the event '%s' gives: %s`, (seen, cell) => {
       const now = phase === "offered" ? "downloading" : (phase as (typeof ORDER)[number]);
       const next = phase === "offered" ? "verifying" : (ORDER[ORDER.indexOf(now) + 1] ?? now);
       const own = phase === "offered" ? {} : { hostAttemptNanos: BigInt(NANOS(NOW - 10_000)) };
@@ -224,7 +226,7 @@ describe("a target's maximum duration", () => {
   const at = (nowMs: number, reports: Partial<UpdateAttempt>) =>
     evaluateAttempt({ ...evidence({ attempt: own, reported: reports, nowMs }), timing: longest });
 
-  test("counts from the offer despite a later deadline, and withdraws before the supervisor stops", () => {
+  test("counts from the offer despite a later deadline, and withdraws the offer if the supervisor has not stopped yet", () => {
     expect(at(NOW + 9_999, {})).toBeUndefined();
     expect(at(NOW + 10_000, {})).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
   });
@@ -235,16 +237,16 @@ describe("a target's maximum duration", () => {
 
 describe("matching a reported attempt to the offer", () => {
   test.each([
-    ["another version", { version: "0.163.0" }, {}],
+    ["for another version", { version: "0.163.0" }, {}],
     ["begun three minutes before the offer", { startNanos: NANOS(NOW - 20_000 - 180_000) }, {}],
-    ["begun at a time that no row can hold", { startNanos: (2n ** 64n - 1n).toString() }, {}],
-    ["taken by an attempt before", {}, { takenNanos: [BigInt(NANOS(NOW - 10_000))] }],
+    ["begun at a time too large for the database", { startNanos: (2n ** 64n - 1n).toString() }, {}],
+    ["already matched to an earlier attempt", {}, { takenNanos: [BigInt(NANOS(NOW - 10_000))] }],
     [
-      "a later one of the host, when one was taken",
+      "later than the one already matched",
       { startNanos: NANOS(NOW) },
       { hostAttemptNanos: BigInt(NANOS(NOW - 10_000)) },
     ],
-  ])("%s does not count [U55][V46]", (_name, change, own) => {
+  ])("a reported attempt is ignored if it is %s [U55][V46]", (_name, change, own) => {
     expect(evaluateAttempt(evidence({ reported: { status: "failed", ...change }, attempt: own }))).toBeUndefined();
   });
 
@@ -254,22 +256,22 @@ describe("matching a reported attempt to the offer", () => {
   });
 });
 
-describe("classes of failure", () => {
+describe("the failure class", () => {
   const failed = (change: Partial<UpdateAttempt>) =>
     evaluateAttempt(evidence({ reported: { status: "failed", ...change } }));
   const step = (name: "verifying", error: string) => [
     { step: name, status: "failed" as const, startNanos: "0", statusNanos: "0", error },
   ];
   test.each([
-    ["read where the error begins with it", { error: "disk_full: no space" }, "disk_full"],
+    ["is read from the start of the error", { error: "disk_full: no space" }, "disk_full"],
     [
-      "also inside the sentence of a rollback",
+      "is also read from inside a rollback message",
       { status: "rolled_back" as const, error: "update to v0.162.0 failed: health: 503; rolled back to v0.161.0" },
       "health",
     ],
-    ["else of the step that failed", { error: "oops", steps: step("verifying", "oops") }, "verification"],
+    ["is otherwise the class of the failed step", { error: "oops", steps: step("verifying", "oops") }, "verification"],
     [
-      "a rollback that failed leaves the host unhealthy",
+      "is rollback_failed if the host is left unhealthy",
       { error: "health: x; rollback: y", healthy: false },
       "rollback_failed",
     ],
@@ -316,7 +318,7 @@ describe("the health wait", () => {
     ["the collector runs the old version (F1)", { version: "0.161.0" }],
     ["it is unhealthy", { ...good, healthy: false, healthySinceMs: null }],
     ["a component became unhealthy", { ...good, unhealthyComponents: ["exporter/otlp"] }],
-  ])("no success while %s, and the clock starts again", (_name, change) => {
+  ])("does not succeed, and restarts its clock, while %s", (_name, change) => {
     expect(judge({ collector: change })).toMatchObject({ phase: "health_wait", healthFromMs: null });
   });
   test("a component that was unhealthy before does not count", () => {
@@ -345,7 +347,7 @@ describe("the health wait", () => {
     ["silent", { connected: false }, "no_data"],
     ["on the old version", { version: "0.161.0" }, "timeout"],
     ["unhealthy", { ...good, healthy: false, healthySinceMs: null, lastError: "boom" }, "health"],
-  ])("at the deadline: %s", (_name, change, failureClass) => {
+  ])("fails at the deadline if the collector is %s", (_name, change, failureClass) => {
     const at = { ...waiting, healthFromMs: null, silentFromMs: NOW, deadlineMs: NOW + 1 };
     expect(judge({ attempt: at, collector: change, nowMs: NOW + 1 })).toMatchObject({ phase: "failed", failureClass });
   });
@@ -356,7 +358,7 @@ describe("a configuration", () => {
   const judge = (change: Partial<CollectorFacts>, more: Parameters<typeof evidence>[0] = {}) =>
     evaluateAttempt(evidence({ target: CONFIG, attempt: offered, collector: change, ...more }));
 
-  test("applying, then applied, then the health wait", () => {
+  test("moves to applying on APPLYING, and to the health wait on APPLIED", () => {
     expect(judge({})).toBeUndefined();
     expect(judge({ configHash: "bb", configStatus: CONFIG_STATUS.applying })).toMatchObject({ phase: "applying" });
     expect(judge({ configHash: "bb" })).toMatchObject({ phase: "health_wait" });
@@ -398,7 +400,7 @@ describe("a configuration", () => {
     ],
     ["it reports FAILED and runs the one before", null, { config: "cc", configStatus: 3, lastApplied: "aa" }, "aa"],
     ["it has the new one already", null, { config: "bb", configStatus: 1, lastApplied: "bb" }, null],
-  ])("the fallback when %s", (_name, fromConfig, host, fallback) => {
+  ])("gets the expected fallback for a host when %s", (_name, fromConfig, host, fallback) => {
     expect(fallbackConfigOf({ ...CONFIG, fromConfig }, host, "forward")).toBe(fallback);
   });
   test("with nothing to revert to, the failure is final", () => {
@@ -493,9 +495,12 @@ describe("configuration handover", () => {
     ["config_handover_v2", "updater", "bb", false],
     ["config_handover", "job", "bb", false],
     ["config_handover", "updater", null, false],
-  ] as const)("features %s, carrier %s, configuration %s: paired is %s", (features, carrier, config, paired) => {
-    expect(isPaired({ version: "0.162.0", config }, features, carrier)).toBe(paired);
-  });
+  ] as const)(
+    "with features %s, carrier %s and configuration %s, isPaired is %s",
+    (features, carrier, config, paired) => {
+      expect(isPaired({ version: "0.162.0", config }, features, carrier)).toBe(paired);
+    },
+  );
   test.each([
     ["an upgrade", PAIR, "forward", "0.162.0", "bb"],
     ["a downgrade", { ...PAIR, toVersion: "0.160.0" }, "forward", "0.160.0", "bb"],
@@ -527,11 +532,11 @@ describe("configuration handover", () => {
     ["the configuration fails", { part: "config" }, { configStatus: CONFIG_STATUS.failed }],
     ["it is not confirmed in time", { part: "config", deadlineMs: NOW }, { configHash: "aa" }],
     ["the health wait fails", { part: "config", phase: "health_wait", deadlineMs: NOW }, { healthy: false }],
-  ] as const)("when %s, the old pair is offered as one", (_name, attempt, seen) => {
+  ] as const)("when %s, the old version and configuration are offered together", (_name, attempt, seen) => {
     const next = judge({ attempt, collector: { version: "0.162.0", configHash: "bb", ...seen } });
     expect(next).toMatchObject({ phase: "rolling_back", open: OLD });
   });
-  test("an update that recovery finished after a reboot goes on; one that it did not begin has failed", () => {
+  test("an update interrupted by a reboot continues if recovery activated the new version, and fails otherwise", () => {
     const cut = "install: interrupted by a restart of the updater";
     const after = (version: string, error: string) =>
       judge({
@@ -562,9 +567,12 @@ describe("configuration handover", () => {
     ["both", BOTH, "0.163.0", "cc", false],
     ["only the version moved", CONFIG, "0.163.0", "aa", false],
     ["the host has that half already", CONFIG, "0.163.0", "bb", false],
-  ])("a target is stale: %s", (_name, target, version, config, isStale) => {
-    expect(isStaleHalf(target, { version, config })).toBe(isStale);
-  });
+  ])(
+    "a target is stale only if it changes one half and the host changed both: %s",
+    (_name, target, version, config, isStale) => {
+      expect(isStaleHalf(target, { version, config })).toBe(isStale);
+    },
+  );
 });
 
 describe("exits during the health wait", () => {
@@ -581,7 +589,7 @@ describe("exits during the health wait", () => {
         },
       }),
     );
-  test("the first one starts the wait again, and counts once", () => {
+  test("the first exit restarts the wait, and is counted only once", () => {
     expect(exited(7, [])).toMatchObject({ phase: "health_wait", exitedPids: ["7"], healthFromMs: null });
     expect(exited(7, ["7"])).toBeUndefined();
   });
@@ -589,7 +597,7 @@ describe("exits during the health wait", () => {
     ["a version", PACKAGE, { kind: "package", version: "0.161.0", config: null }],
     ["a configuration", CONFIG, { kind: "config", config: "aa" }],
     ["a pair", { ...BOTH, paired: true }, { kind: "package", version: "0.161.0", config: "aa" }],
-  ])("the second one reverts %s", (_name, target, open) => {
+  ])("the second exit reverts %s", (_name, target, open) => {
     expect(exited(8, ["7"], { target })).toMatchObject({ phase: "rolling_back", failureClass: "health", open });
   });
   test("a rollback that keeps exiting fails, and nothing more is offered", () => {
@@ -606,7 +614,7 @@ describe("a rollback", () => {
     ["is down", down, "bb"],
     ["has an unhealthy component", { ...down, unhealthyComponents: ["exporter:otlp"] }, undefined],
     ["is offline", { ...down, connected: false }, undefined],
-  ])("brings the change back only to a host without a collector: one that %s", (_name, collector, config) => {
+  ])("is undone only if it leaves the collector down: a collector that %s", (_name, collector, config) => {
     const next = evaluateAttempt({ ...evidence({ target: CONFIG, attempt: waiting, collector }), past });
     expect([next?.phase, next?.open?.config]).toEqual([config === undefined ? "failed" : "rolling_back", config]);
   });
@@ -640,13 +648,16 @@ describe("evidence beyond the configuration status", () => {
   test.each([
     ["its FAILED was lost", { ...config, phase: "applying" as const }, {}],
     ["in the health wait", { ...config, phase: "health_wait" as const }, { failedConfig: { hash: "bb", error: "" } }],
-  ])("an automatic rollback is never a success, however alike both look: %s", (_name, attempt, seen) => {
-    expect(judge({ ...seen, effectiveOf: "bb" }, { attempt, nowMs: NOW + 11_000 })).toMatchObject({
-      phase: "rolling_back",
-      failureClass: "configuration",
-    });
-  });
-  test("after an automatic rollback the attempt ends only when the supervisor was sent what it runs", () => {
+  ])(
+    "a supervisor's automatic rollback is never a success, even if the effective configuration matches: %s",
+    (_name, attempt, seen) => {
+      expect(judge({ ...seen, effectiveOf: "bb" }, { attempt, nowMs: NOW + 11_000 })).toMatchObject({
+        phase: "rolling_back",
+        failureClass: "configuration",
+      });
+    },
+  );
+  test("after an automatic rollback, the attempt ends only once the previous configuration is resent and applied", () => {
     const attempt = { ...config, phase: "rolling_back" as const };
     const offer = { direction: "take_back" as const, packagesHash: null };
     const restarted = { configHash: "bb", configStatus: CONFIG_STATUS.failed };
@@ -715,10 +726,10 @@ describe("INSTALL_FAILED without an attempt", () => {
     });
   const older = reported({ version: "0.150.0" });
   test.each([
-    ["of an updater that reports no attempts", "preflight: wrong", null, "preflight"],
+    ["from an updater that reports no attempts", "preflight: wrong", null, "preflight"],
     ["without a class", "it broke", null, "install"],
-    ["of a set that ours refuses", 'unsupported package "x"', older, "install"],
-  ])("%s ends it at once", (_, error, other, failureClass) => {
+    ["for a package set that our updater refuses", 'unsupported package "x"', older, "install"],
+  ])("a failure %s ends the attempt at once", (_, error, other, failureClass) => {
     expect(judge(error, other)).toMatchObject({ phase: "failed", failureClass });
   });
   test("with our own updater, the attempt report is awaited", () => {
@@ -752,7 +763,7 @@ describe("the next evaluation", () => {
     ),
   );
 
-  test("comes no later than the first moment at which the same reports move the attempt", () => {
+  test("comes no later than the first moment at which unchanged reports would change the attempt", () => {
     let waits = 0;
     for (const at of cases) {
       const written = evaluateAttempt(at);
@@ -766,14 +777,14 @@ describe("the next evaluation", () => {
     expect(waits).toBeGreaterThan(cases.length / 2);
   });
 
-  test("is at once when a health wait begins with a collector that is silent, so that its clock stops", () => {
+  test("is immediate when a health wait begins with an offline collector, so that its clock stops", () => {
     const at = evidence({ collector: { version: "0.162.0", connected: false }, reported: { status: "succeeded" } });
     const written = evaluateAttempt(at);
     expect([written?.phase, nextEvaluationMs(at, written)]).toEqual(["health_wait", NOW]);
   });
 });
 
-describe("the data flow check in a health wait that is over", () => {
+describe("the data flow check after the health wait has elapsed", () => {
   const over = (flow: AttemptFacts["flow"] & object, change: Partial<AttemptFacts> = {}): Evidence =>
     evidence({
       target: CONFIG,
@@ -787,7 +798,7 @@ describe("the data flow check in a health wait that is over", () => {
     expect(nextEvaluationMs(at)).toBe(NOW + 40_000);
   });
 
-  test("fails no host by being slow", () => {
+  test("does not fail a host if it has no verdict by the deadline", () => {
     expect(evaluateAttempt(over({ is: "checking" }, { deadlineMs: NOW }))).toMatchObject({ phase: "succeeded" });
     const limited = { ...over({ is: "checking" }), timing: { ...timing, targetMaxTimeMs: 20_000 } };
     expect(evaluateAttempt(limited)).toMatchObject({ phase: "succeeded" });

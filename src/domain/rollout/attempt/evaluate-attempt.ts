@@ -159,10 +159,13 @@ function stepTransition(at: Evidence, step: Step, taken: Taken): Transition | un
   return { phase: step, progress: true, ...(grew ? { percent } : {}), ...taken };
 }
 
-/** A host that asks for a longer wait has failed. */
+/** If a host asks for a longer backoff than this, its attempt fails. */
 const MAX_BACKOFF_MS = 30 * 86_400_000;
 
-/** No attempt of the host fits: it may have the version already, or wait out its backoff. */
+/**
+ * Handles the case that the updater reports no matching attempt: the host may already have the version, or be in
+ * backoff.
+ */
 function evaluateWithoutHostAttempt(at: Evidence): Transition | undefined {
   const { attempt, offer, updater, collector, target } = at;
   const status = updater?.packageStatus ?? null;
@@ -220,7 +223,7 @@ function checkConfig(at: Evidence): Transition | undefined {
   return { phase: "applying", progress: true };
 }
 
-/** It reports another configuration than the one that was sent: it refused that one, or never answered. */
+/** Handles a collector that reports a different hash than the one sent: it rejected the offer, or has not responded. */
 function evaluateOtherConfig(at: Evidence, collector: CollectorFacts, wanted: string): Transition | undefined {
   const { attempt, nowMs } = at;
   const refusal = collector.failedConfig?.hash === wanted ? collector.failedConfig : undefined;
@@ -233,7 +236,7 @@ function evaluateOtherConfig(at: Evidence, collector: CollectorFacts, wanted: st
   return failOrRevert(at, "configuration", isAutomatic ? `${error}; the supervisor rolled back automatically` : error);
 }
 
-/** A part is done: the next one is offered, after the last one the health wait begins. */
+/** Offers the next part after `part` has completed, or starts the health wait after the last part. */
 function partDone(at: Evidence, part: OfferPart): Transition | undefined {
   const { target, attempt, collector, nowMs } = at;
   const parts = partsOf(target, attempt.direction);
@@ -248,7 +251,9 @@ function partDone(at: Evidence, part: OfferPart): Transition | undefined {
   return { phase: "offered", part: next, progress: true, close: `${part} is done`, open };
 }
 
-/** The host has not got the configuration, so there is nothing to revert but a version that came before it. */
+/**
+ * Fails the attempt. The configuration was never sent, so only a version that was installed before it needs a revert.
+ */
 function refuseUnresolved(at: Evidence, cause: string): Transition {
   const { target, attempt, collector } = at;
   const failureClass = "unresolved_reference";

@@ -1,4 +1,4 @@
-/** An attempt that an executor other than the updater carries out, through `evaluateAttempt` as the engine does. */
+/** Tests attempts that AWX or a webhook carries out. They go through `evaluateAttempt`, as in the engine. */
 import { describe, expect, test } from "vitest";
 import { CONFIG_STATUS, type CollectorFacts, type Evidence, type HandoverFacts } from "./attempt-facts.ts";
 import { evaluateAttempt } from "./evaluate-attempt.ts";
@@ -71,7 +71,7 @@ const evidence = (change: Change = {}): Evidence => ({
     handover: handover(change.handover),
   },
   collector: collector(change.collector),
-  // an updater that says something else has no part in it
+  // The updater's conflicting status must be ignored, because another executor installs the version.
   updater: {
     attempt: null,
     packageStatus: {
@@ -92,8 +92,8 @@ describe("only the collector's report completes a handover [U56][V41]", () => {
     ["a job that runs", {}],
     ["a job that ended well", { endedMs: NOW - 1_000 }],
     ["a job that failed meanwhile", { state: "failed", error: "job 42 of awx ended failed" }],
-    ["a job that was never launched, and the version came otherwise", { state: "waiting", name: null }],
-  ])("%s, and the collector reports the version: the health wait begins", (_name, more) => {
+    ["a job that was never launched", { state: "waiting", name: null }],
+  ])("with %s, the health wait begins when the collector reports the version", (_name, more) => {
     expect(evaluateAttempt(evidence({ handover: more, collector: { version: "0.162.0" } }))).toMatchObject({
       phase: "health_wait",
     });
@@ -105,7 +105,7 @@ describe("only the collector's report completes a handover [U56][V41]", () => {
     expect(evaluateAttempt(evidence({ handover: { endedMs: NOW - 1_000 }, deadlineMs: NOW + 59_000 }))).toBeUndefined();
   });
 
-  test("with a configuration too: it is offered when the collector has the version", () => {
+  test("a new configuration is offered once the collector reports the version", () => {
     const at = evidence({ toConfig: "bb", collector: { version: "0.162.0" }, handover: { endedMs: NOW } });
     expect(evaluateAttempt(at)).toMatchObject({
       phase: "offered",
@@ -171,7 +171,7 @@ test("a revert that fails in the executor is reported as a failed revert", () =>
   });
 });
 
-test("which handovers can still be withdrawn", () => {
+test("a handover can be withdrawn until its job ends or its webhook request is accepted", () => {
   expect(isWithdrawable(null)).toBe(true);
   expect(isWithdrawable(handover())).toBe(true);
   expect(isWithdrawable(handover({ endedMs: NOW }))).toBe(false);

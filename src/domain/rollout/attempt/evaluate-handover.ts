@@ -8,8 +8,9 @@ import { failOrRevert } from "./revert.ts";
 type Timing = Pick<Evidence["timing"], "targetTimeoutMs">;
 
 /**
- * When the collector must have reported the version: the policy's time after the job has ended, or after a request was
- * taken. While a job runs its own time counts first. Null: nothing was handed over yet, the attempt's own deadline counts.
+ * When the collector must have reported the version: `targetTimeout` after the webhook accepted the request, or after
+ * the job ended. For a running job it counts from the job's own deadline. Null if nothing was handed over yet, in which
+ * case the attempt's deadline applies.
  */
 export function handoverDeadlineMs(it: HandoverFacts, { targetTimeoutMs }: Timing): number | null {
   if (it.state === "waiting") return null;
@@ -21,7 +22,7 @@ export function handoverDeadlineMs(it: HandoverFacts, { targetTimeoutMs }: Timin
 export const isWithdrawable = (it: HandoverFacts | null): boolean =>
   it === null || it.state === "waiting" || (it.type === "awx" && it.endedMs === null);
 
-/** `done`: what follows when the collector reports the version. */
+/** `done` computes the transition for when the collector reports the version. */
 export function evaluateHandover(
   at: Evidence,
   handover: HandoverFacts,
@@ -35,7 +36,7 @@ export function evaluateHandover(
   return { phase: attempt.phase, deadlineMs, progress: true };
 }
 
-/** Why an attempt that was to be handed over is too late. */
+/** The failure class and error for an executor's attempt that has missed its deadline. */
 export function whyHandoverLate(
   { collector }: Evidence,
   it: HandoverFacts,

@@ -1,7 +1,8 @@
 /**
- * The health wait: the collector itself reports the version (and the configuration APPLIED) and stays healthy unbroken
- * for `healthWait`. Silence stops the clock and does not reset it; a restart or an unhealthy report starts it again.
- * Repeated exits and a data flow regression end it at once, and it lasts until the data flow check has a verdict.
+ * The health wait: the collector must report the version (and the configuration as APPLIED) and stay healthy without
+ * interruption for `healthWait`. The clock pauses while the collector is offline, and resets on a restart or an
+ * unhealthy report. Repeated exits or a data flow regression fail the attempt at once. Success also waits for the data
+ * flow check's verdict.
  */
 import { evaluateHealth, type HealthVerdict } from "../../agents/evaluate-health.ts";
 import { hasConfig } from "./applied-config.ts";
@@ -65,7 +66,10 @@ function evaluateExit(at: Evidence, { healthy, lastError }: CollectorFacts): Tra
   );
 }
 
-/** Undefined: it has not failed. A supervisor that rolled back automatically reports another hash by now. */
+/**
+ * The configuration's error, or undefined if it has not failed. Also reads `failedConfig`, because a supervisor that
+ * rolled back automatically already reports another hash.
+ */
 function whyConfigFailed({ target, attempt }: Evidence, collector: CollectorFacts): string | undefined {
   const { config } = goalOf(target, attempt.direction);
   if (config === null) return undefined;
@@ -74,7 +78,10 @@ function whyConfigFailed({ target, attempt }: Evidence, collector: CollectorFact
   return collector.failedConfig?.hash === config ? collector.failedConfig.error : undefined;
 }
 
-/** Start of the unbroken health that counts, shifted by silence; null while it is not as it should be. */
+/**
+ * When the current healthy period began, moved forward by any time offline. Null if the collector is unhealthy or does
+ * not run the goal state.
+ */
 function healthyFrom({ attempt, target, nowMs }: Evidence, collector: CollectorFacts): number | null {
   if (!isAsItShouldBe(attempt, target, collector, nowMs) || collector.healthySinceMs === null) return null;
   if (attempt.healthFromMs === null)
