@@ -1,6 +1,6 @@
 /**
- * The dependency rules (docs/internals/architecture.md): an import goes down its own column or along an arrow. Each rule's comment says why,
- * and what to do instead.
+ * The dependency rules (docs/internals/architecture.md): which directories each directory may import. Each rule's
+ * comment says why, and what to do instead.
  */
 const only = (name, from, allowed, comment) => ({
   name,

@@ -1,6 +1,6 @@
 /**
- * What may not be reached, however many files lie between. Imports by type vanish before the code runs, so they are
- * not followed here; the arrows themselves (.dependency-cruiser.mjs) count them.
+ * Packages that must not be imported, even transitively. Type-only imports are erased before the code runs, so these
+ * rules ignore them. The rules in .dependency-cruiser.mjs do count them.
  */
 import arrows from "./.dependency-cruiser.mjs";
 

@@ -17,7 +17,7 @@ const MONTH_MS = 30 * 86_400_000;
 const MEASURED_MS = 5 * 60_000;
 const SETTLE_MS = 90_000;
 const MAX_ACTIONS = 1_000_000;
-/** Longer than a round. The server publishes its counters every second. */
+/** Longer than one round of a workflow. Temporal publishes its counters every second. */
 const QUIET_MS = 4_000;
 /** Each workflow continues as new after about 100 rounds, which costs less than two rounds. */
 const CONTINUE_AS_NEW = 1.02;
@@ -36,7 +36,7 @@ async function openCounter({ stage }: Bench): Promise<() => Promise<number>> {
   };
 }
 
-/** Gives up after a while, so that an installation that never rests still gets its figure. */
+/** Reads the counter once it stops changing. Gives up after four tries, so a busy installation still gets a result. */
 async function countWhenQuiet(count: () => Promise<number>): Promise<number> {
   for (let tries = 0; ; tries += 1) {
     const before = await count();
@@ -70,7 +70,7 @@ async function measure(bench: Bench, client: Client): Promise<number> {
     await client.workflow.getHandle(workflowId).signal(poke, { cause: "bench" });
     const before = counted;
     counted = await countWhenQuiet(count);
-    // Without our signal: the timer starts this round.
+    // Subtract our signal, because in production a timer starts the round.
     const actions = counted - before - 1;
     if (actions < 1) throw new Error(`${workflowId} ran no round`);
     console.log(`${workflowId}: ${actions} actions every ${periodMs / 60_000} minutes.`);

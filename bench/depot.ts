@@ -1,6 +1,6 @@
 /**
- * What a depot takes: puts by the control plane and copies between nodes, onto two disks, against `cp`, `sha256sum` and
- * `sync` of the same bytes twice. Real depot processes over loopback, the parallelism of an execution, by turns.
+ * Depot write throughput onto two disks, for uploads from the server and for copies between depots. The baseline is
+ * `cp`, `sha256sum` and `sync` of the same bytes twice. Uses real depot processes and replication's concurrency.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -70,7 +70,7 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
   return (FILES * MIB * 1_000) / (performance.now() - startedAt);
 }
 
-/** MiB per second of puts to one new node and of copies from it to another. */
+/** Throughput in MiB/s of uploads to a new depot, and of copies from that depot to another. */
 async function takeAll(files: readonly File[]): Promise<{ put: number; copy: number }> {
   return await withDepots(2, async (depots, clients) => {
     await configure(files, depots, clients);
@@ -125,7 +125,7 @@ async function atOnce(lanes: number, files: readonly File[], work: (file: File) 
   await Promise.all(Array.from({ length: lanes }, lane));
 }
 
-/** The same work by hand: two copies of each file, durable, and both read again. */
+/** The baseline in MiB/s: copies each file twice, then syncs and hashes both copies. */
 async function copyByHand(files: readonly File[]): Promise<number> {
   const folders = [join(root, "by-hand-a"), join(root, "by-hand-b")];
   for (const folder of folders) await mkdir(folder);
@@ -137,7 +137,7 @@ async function copyByHand(files: readonly File[]): Promise<number> {
   return speed;
 }
 
-/** Bytes of bodies that leave the control plane for three copies of a few files, as a share of their size. */
+/** Request body bytes that the server sends to make three copies of a few files, as a multiple of their size. */
 async function sentByController(files: readonly File[]): Promise<number> {
   const few = files.slice(0, 4);
   return await withDepots(MIN_COPIES, async (depots, clients) => {

@@ -1,7 +1,7 @@
 /**
- * What an update does with an archive before it unpacks it, download into the spool, hash, verify, against `curl` into
- * `sha256sum`, which neither stores nor verifies anything. Both take the same file from the same server, a process of its
- * own on loopback, by turns; the first round of both only warms up.
+ * How fast the updater downloads, stores, hashes and verifies an archive. The baseline is `curl | sha256sum`, which
+ * neither stores nor verifies. Both fetch the same file from a local server process, in alternating rounds after one
+ * warm-up round.
  */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -35,7 +35,7 @@ const [part, file = ""] = process.argv.slice(2);
 if (part === "serve") await serve(file);
 else await main();
 
-/** Serves one file under every path, in large blocks, and says its port. */
+/** Serves one file under every path, in large blocks, and prints the port. */
 async function serve(path: string): Promise<void> {
   const { size } = await stat(path);
   const server = createServer((_, response) => {
@@ -76,7 +76,7 @@ async function main(): Promise<void> {
     const byWall = speeds(({ wallS }) => wallS);
     const byCpu = speeds(({ cpuS }) => cpuS);
     console.log(JSON.stringify(atLeastTimes("download, hash and verify", byWall, SHARE, "MB/s")));
-    // curl and sha256sum are two processes: where others want the processors too they get twice our share of them
+    // Also compare by CPU time: curl and sha256sum are two processes, so a busy machine gives them twice our CPU.
     console.log(JSON.stringify(atLeastTimes("the same, by CPU time", byCpu, SHARE, "MB per CPU s")));
   } finally {
     server.kill();
@@ -91,7 +91,7 @@ async function measured(work: () => Promise<void>): Promise<Taken> {
   return { wallS: (performance.now() - startedAt) / 1_000, cpuS: (user + system) / 1_000_000 };
 }
 
-/** Bytes that no compression and no sparse file makes fewer. */
+/** Writes random bytes, which neither compression nor a sparse file can shrink. */
 async function fill(path: string): Promise<void> {
   const handle = await open(path, "wx");
   for (let left = MB * 1_000_000; left > 0; left -= BLOCK_BYTES)
@@ -99,7 +99,7 @@ async function fill(path: string): Promise<void> {
   await handle.close();
 }
 
-/** The steps `downloading` and `verifying` as an offer has them, by the code that hosts run. */
+/** Returns a function that runs the updater's real `downloading` and `verifying` steps. */
 async function createUpdate(root: string, digest: string, prefix: string): Promise<(url: string) => Promise<void>> {
   const authority = await openSigningAuthority(join(root, "authority"));
   const signature = await authority.signFile(`sha256:${digest}`, { tag: `v${VERSION}` });
@@ -128,7 +128,7 @@ async function createUpdate(root: string, digest: string, prefix: string): Promi
   };
 }
 
-/** The shell's `times` says on its last line what its children took. */
+/** The baseline. The last line of the shell's `times` output is the CPU time of its children. */
 async function curl(url: string, digest: string): Promise<Taken> {
   const startedAt = performance.now();
   const { stdout } = await run("/bin/sh", ["-ec", 'curl -sS --fail "$1" | sha256sum; times', "sh", url]);

@@ -1,5 +1,5 @@
 /**
- * One commit moves 200 fleets of 50 hosts, against one fleet of as many hosts. `BENCH_BASELINE=no` leaves that one out.
+ * One commit updates 200 fleets of 50 hosts. The baseline is one fleet of 10,000 hosts; `BENCH_BASELINE=no` skips it.
  * See rollout/scenario.ts for the other environment variables.
  */
 import { rm, writeFile } from "node:fs/promises";
@@ -63,7 +63,7 @@ async function measure(bench: Bench) {
   const stopMeter = await startMeter(db);
   await push(stage, NEW_VERSION, (work) => writeFleets(work, NEW_VERSION));
   await until("succeeded", async () => {
-    // What an operator's list of rollouts costs belongs to the result.
+    // Poll the rollout list as an operator would, so that its cost is part of the result.
     await api.get("/api/v1/rollouts");
     return (await db.query("select from rollouts where n > 0 and state = 'succeeded'")).rowCount === names.length;
   });

@@ -12,7 +12,7 @@ import { atMost } from "./report.ts";
 export const FLEETS = 200;
 const LOADS = 20;
 
-/** Every fleet has as many series as it can have. The history is an hour past its last downsampling. */
+/** Gives every fleet the maximum number of series, as if the history was last downsampled an hour ago. */
 export async function insertFleetHistory(pool: Pool): Promise<void> {
   const nowMs = startOf(Date.now(), MINUTE_MS);
   const exporters = Array.from({ length: WATCH.maxExporters }, (_, i) => ({
@@ -31,7 +31,7 @@ export async function insertFleetHistory(pool: Pool): Promise<void> {
   let toMs = nowMs - 4 * MINUTE_MS;
   for (const [i, { minutes, hours }] of RESOLUTIONS.entries()) {
     const fromMs = rangeStart(hours, RESOLUTIONS[i + 1]?.minutes ?? minutes, nowMs - HOUR_MS);
-    // In the order of time, so that a fleet's rows are as scattered as they are in use.
+    // Insert in time order, so that a fleet's rows are as scattered as in production.
     await pool.query(
       `insert into flow_history select 'fleet-' || i, to_timestamp(ms / 1000), $2::int, 60 * $2, $3::int[], r.items, r.items
          from generate_series($4::int8, $5::int8 - 1, 60000 * $2) ms, generate_series(0, $1 - 1) i,

@@ -1,7 +1,7 @@
 /**
- * What flow reports of 10,000 hosts at rest cost one `myriarchd --roles api` and its PostgreSQL: their CPU time with
- * reports, less that with heartbeats alone. Every host's history is full, so each report overwrites an old one. The hosts
- * form 200 fleets, whose throughput history is full too.
+ * The CPU cost of flow reports from 10,000 idle hosts, for one `myriarchd --roles api` and its PostgreSQL: CPU time
+ * with reports, minus CPU time with heartbeats alone. Every host's history is full, so each report overwrites an old
+ * one. The hosts form 200 fleets, whose throughput history is full too.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -26,7 +26,7 @@ import { atMost } from "./report.ts";
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 10_000);
 const MAX_PERCENT = 5;
 const CONNECTS_PER_SECOND = 500;
-/** A report moves its host's heartbeats, so one whole interval comes before the measured one. */
+/** A report shifts its host's heartbeat schedule, so one full interval runs before the measured one. */
 const MEASURED_MS = FLOW_TIMING.restEveryMs;
 
 type Updater = AgentClient & CustomSender;

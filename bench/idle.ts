@@ -27,7 +27,7 @@ const MAX_PERCENT = 2;
 
 const CANARY = { name: "canary", upTo: 1 };
 const inThreeDays = new Date(Date.now() + 3 * 86_400_000).toUTCString().slice(0, 3).toLowerCase();
-/** By the state in which their rollouts wait. */
+/** Policy specs, keyed by the state in which they make a rollout wait. */
 const POLICIES = {
   paused: { spacing: "24h" },
   waiting_approval: { waves: [CANARY, { name: "rest", upTo: "100%", approval: "required" }] },
@@ -82,7 +82,7 @@ async function startWaiting(bench: Bench): Promise<void> {
   await until("all waiting", async () => (await count(bench, waiting, [JSON.stringify(FLEETS)])) === ROLLOUTS);
 }
 
-/** Percent of one core. */
+/** Returns the CPU use of all server processes, in percent of one core. */
 async function measure({ db }: Bench, what: string): Promise<number> {
   await sleep(PARK_AFTER_MS);
   const stop = await startMeter(db);

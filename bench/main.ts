@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { tableOf, withResults, type Figure } from "./report.ts";
 
 const run = promisify(execFile);
-/** Longest last. Each result is saved as soon as it is measured. */
+/** The slowest benchmarks run last. Each result is saved as soon as it is measured. */
 const NAMES = [
   "myrctl",
   "pipelines",

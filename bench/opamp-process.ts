@@ -1,4 +1,4 @@
-/** Processes of the OpAMP benchmark, and what the system says of them. */
+/** Starts the processes of the OpAMP benchmark, and reads their CPU and memory use. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -10,14 +10,14 @@ const run = promisify(execFile);
 
 export type Talking = {
   pid: number;
-  /** The next line that it says, as JSON. */
+  /** Reads the next line of standard output, parsed as JSON. */
   next(): Promise<Record<string, unknown>>;
-  /** Tells it one line. */
+  /** Writes one line to standard input. */
   tell(line: string): void;
   stop(): Promise<void>;
 };
 
-/** A process that says JSON lines. It ends with `stop`, or by itself when we do: its standard input closes. */
+/** Starts a process that prints JSON lines. It exits on `stop`, or when our own exit closes its standard input. */
 export function talkTo(command: string, args: readonly string[]): Talking {
   const child = spawn(command, args, { stdio: ["pipe", "pipe", "inherit"] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
@@ -40,7 +40,7 @@ export function talkTo(command: string, args: readonly string[]): Talking {
   };
 }
 
-/** Builds a Go module's program; false without Go. */
+/** Builds a Go module's program. Returns false if Go is not installed. */
 export async function buildGo(folder: string, program: string): Promise<boolean> {
   try {
     await run("go", ["version"]);
@@ -52,7 +52,7 @@ export async function buildGo(folder: string, program: string): Promise<boolean>
   return true;
 }
 
-/** CPU seconds of a process so far, user and system. Linux counts hundredths. */
+/** User and system CPU seconds of a process so far. Linux reports them in ticks of 10 ms. */
 export async function cpuSeconds(pid: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
@@ -64,13 +64,13 @@ export async function residentKib(pid: number): Promise<number> {
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1]);
 }
 
-/** The most that a process ever had, in KiB. Linux only. */
+/** Peak resident memory of a process. Linux only. */
 export async function peakKib(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, "utf8");
   return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1]);
 }
 
-/** Has a Node process, started with `--inspect-port`, collect its garbage, so that memory in use is what is counted. */
+/** Forces garbage collection in a Node process started with `--inspect-port`, so that only live memory is counted. */
 export async function collectGarbage(pid: number, inspectPort: number): Promise<void> {
   process.kill(pid, "SIGUSR1");
   const inspector = await openInspector(inspectPort);

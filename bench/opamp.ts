@@ -23,11 +23,11 @@ const ROUND_S = 2;
 const HEARTBEAT_S = 30;
 /** The most that `ws` may cost (docs/adr/0011-agent-frames.md). */
 const WS_PERCENT = 5;
-/** Heartbeats are written within 2 s. A kill comes after two such rounds of paced heartbeats. */
+/** The server writes heartbeats within 2 s. Paced heartbeats run for two such periods before the kill. */
 const BEFORE_KILL_S = 4;
-/** Two of each host, at the default rate. */
+/** Agents in the reconnect storm at the default accept rate: 1,000 hosts with two agents each. */
 const STORM_AGENTS = 2_000;
-/** The default of 200 a second would be the limit: ten thousand would need 50 s. */
+/** Connections per second. The default of 200 would be the bottleneck: 10,000 agents would need 50 s. */
 const ACCEPT_RATE = 1_000;
 const INSPECT_PORT = 19_229;
 const KINDS = ["beat", "same", "changing"] as const;
@@ -97,7 +97,7 @@ async function command(load: Talking, line: string): Promise<Record<string, numb
   return (await load.next()) as Record<string, number>;
 }
 
-/** All connect, and each has a row that says what it reported. */
+/** Connects all agents to our server, waits until their reports are stored, and prints the time and memory used. */
 async function connectOurs(pool: Pool, replica: Replica, token: string): Promise<Server> {
   const load = await startLoad(`127.0.0.1:${replica.port}`, token);
   await collectGarbage(pidOf(replica), INSPECT_PORT);
@@ -133,7 +133,7 @@ async function startOther(name: string, program: string, args: readonly string[]
   return { name, pid: () => server.pid, load };
 }
 
-/** Messages per CPU second; in each round one after the other, so that a busy machine meets both alike. */
+/** Compares messages per CPU second. The two servers alternate, so that other load affects both equally. */
 async function compare(ours: Server, other: Server): Promise<void> {
   for (const kind of KINDS) {
     const rate = async ({ name, pid, load }: Server): Promise<number> => {
@@ -149,7 +149,7 @@ async function compare(ours: Server, other: Server): Promise<void> {
   }
 }
 
-/** What `ws` costs is its difference to bare sockets: no parser of our own could save more. */
+/** The cost of `ws` is its CPU use minus that of bare sockets, which is the most that our own parser could save. */
 async function atRest(ours: Server): Promise<void> {
   const floors: Server[] = [];
   for (const kind of ["ws", "bare"]) {
@@ -174,8 +174,8 @@ async function atRest(ours: Server): Promise<void> {
 }
 
 /**
- * kill -9 amid heartbeats, and a new start: from the first agent that is back until the last. An agent must be asked
- * for full state if its last message was not written yet, or if it has only just started.
+ * Kills the server with SIGKILL during heartbeats and restarts it. Measures from the first reconnect to the last. An
+ * agent must be asked for full state if its last message was not written yet, or if it has only just started.
  */
 async function storm(pool: Pool, replica: Replica, load: Talking, agents: number, how: string): Promise<void> {
   await command(load, `age ${EARLY_MESSAGES}`);

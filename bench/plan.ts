@@ -1,7 +1,7 @@
 /**
- * The planner over 1,000, 10,000 and 100,000 agents in 200 fleets, on a real PostgreSQL: a commit that moves every agent
- * (assign, render, compare, and write 200 rollouts), the plan after it, in which nothing has changed, the plan
- * after one new host, and the periodic plan of all fleets. Then one fleet takes all hosts. The cost of an agent may hardly grow with their number.
+ * Times the planner with 1,000, 10,000 and 100,000 agents in 200 fleets, on a real PostgreSQL. The cases are a commit
+ * that changes every agent, no change, one new host, the periodic plan of all fleets, and one fleet taking all hosts.
+ * The cost per agent must stay nearly constant.
  */
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -76,7 +76,7 @@ async function time(work: () => Promise<unknown>): Promise<number> {
 
 const timePlan = (planner: Planner): Promise<number> => time(() => planner.plan(() => undefined));
 
-/** One fleet takes the hosts of all others, and each of those is notified. */
+/** One fleet takes the hosts of all other fleets, which creates one `hosts_lost` notification for each. */
 async function takeAllHosts(pool: Pool, planner: Planner): Promise<void> {
   await pool.query("truncate rollouts cascade");
   const taker = object("Fleet", "taker", { selector: {}, priority: 1, blueprint: "base", rolloutPolicy: "waves" });
@@ -91,7 +91,7 @@ async function takeAllHosts(pool: Pool, planner: Planner): Promise<void> {
   console.log(`One fleet takes all hosts: ${plan} to plan, ${notify} to notify, ${read} to read the losses.`);
 }
 
-/** On a busy machine, CPU time says more than wall time. */
+/** Like `timePlan`, but also prints CPU time, which is more reliable than wall time on a busy machine. */
 async function profile(pool: Pool, planner: Planner): Promise<number> {
   const stop = await startMeter(pool);
   const before = process.cpuUsage();
@@ -115,7 +115,7 @@ async function addAgents(pool: Pool, from: number, to: number): Promise<void> {
 
 type Times = { changeS: number; idleS: number; hostS: number; fullS: number };
 
-/** Fleets that have settled on 0.160.0, then one commit. */
+/** Starts from fleets that have settled on 0.160.0, then times each kind of plan. */
 async function measure(serverUrl: string, agents: number): Promise<Times> {
   const database = await createTestDatabase(serverUrl);
   const { pool } = database;
@@ -134,7 +134,7 @@ async function measure(serverUrl: string, agents: number): Promise<Times> {
     const changeS = await (process.env["BENCH_STATEMENTS"] === undefined ? timePlan(planner) : profile(pool, planner));
     const { rows } = await pool.query<{ targets: number }>("select count(*)::int as targets from targets");
     if (rows[0]?.targets !== agents) throw new Error(`${rows[0]?.targets} targets for ${agents} agents`);
-    // As if the planner had waited for as long as it may: no work is hidden by being put off.
+    // Mark all deferred planning as urgent, so that it is included in the measurement.
     await pool.query("update plan_marks set is_urgent = true");
     const idleS = await timePlan(planner);
     await addAgents(pool, agents + 1, agents + 1);

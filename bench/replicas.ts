@@ -1,6 +1,7 @@
 /**
- * One rollout over 29,700 hosts on three API replicas and three simulators, against a third of them on one of each.
- * `BENCH_BASELINE=no` leaves that one out. See rollout/scenario.ts for the other environment variables.
+ * One rollout over 29,700 hosts on three API replicas and three simulators, compared with a third of the hosts on one
+ * replica and one simulator. `BENCH_BASELINE=no` skips that baseline. See rollout/scenario.ts for the other environment
+ * variables.
  */
 import { copyFile } from "node:fs/promises";
 import { loadavg } from "node:os";

@@ -2,13 +2,13 @@
 export type Figure = {
   name: string;
   ours: number;
-  /** What it is measured against in the same run; null when the target is absolute. */
+  /** The baseline, measured in the same run. Null if the target is absolute. */
   other: number | null;
   ratio: number | null;
   unit: string;
   target: string;
   ok: boolean;
-  /** Where `other` is our own cost at a smaller size: how many times the work grew, and the cost per tenfold work. */
+  /** Set if `other` is our own cost at a smaller size: the growth factor of the work, and of the cost per 10× work. */
   growth?: { work: number; perTenfold: number };
 };
 
@@ -23,7 +23,7 @@ export const atMost = (name: string, ours: number, max: number, unit: string): F
   ok: ours <= max,
 });
 
-/** A figure that must not exceed `factor` times what it is measured against. */
+/** A figure that must not exceed `factor` times the baseline. */
 export const atMostTimes = (name: string, ours: number, other: number, factor: number, unit: string): Figure => ({
   name,
   ours: round(ours),
@@ -34,7 +34,7 @@ export const atMostTimes = (name: string, ours: number, other: number, factor: n
   ok: ours <= other * factor,
 });
 
-/** A figure that must reach `factor` times what it is measured against; the ratio is the median of the rounds' ratios. */
+/** A figure that must reach `factor` times the baseline. The ratio is the median of the rounds' ratios. */
 export function atLeastTimes(
   name: string,
   rounds: readonly { ours: number; other: number }[],
@@ -60,7 +60,7 @@ export type Sized = { work: number; cost: number };
 /** When the work grows tenfold, its cost may grow elevenfold. */
 const MOST_PER_TENFOLD = 11;
 
-/** The cost at one size against that at a smaller one. */
+/** A figure that compares the cost at a large size with the cost at a small size. */
 export function growthOf(name: string, small: Sized, large: Sized, unit: string): Figure {
   const work = large.work / small.work;
   const tenfolds = Math.log10(work);

@@ -21,7 +21,7 @@ import {
 const DOWN_MS = 20_000;
 const TARGET_S = 15;
 const [HOSTS = 0] = sizesOr([1_000]);
-/** They go offline during the outage, and never return. */
+/** The number of hosts that go offline during the outage and never return. */
 const LEAVING = Math.ceil(HOSTS / 100);
 /** The `maxConcurrent` of the policy. */
 const BATCH = Math.ceil(HOSTS / 10);

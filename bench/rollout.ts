@@ -18,7 +18,9 @@ import {
   type Bench,
 } from "./rollout/scenario.ts";
 
-/** Below this size, what a rollout costs whatever its size outweighs its hosts. Above it, the simulator takes half a core. */
+/**
+ * Below this many hosts, a rollout's fixed cost outweighs its per-host cost. Above it, the simulator takes half a core.
+ */
 const LARGE = 5_000;
 
 type Measured = { hosts: number; seconds: number; events: number; rowsRead: number };

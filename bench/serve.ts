@@ -27,7 +27,10 @@ const MIB = Number(process.env["BENCH_MIB"] ?? 300);
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 50);
 const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 3);
 const SHARE = 0.8;
-/** On top of the cached copy; mostly garbage from filling it. A copy for each host would be fifty times the archive. */
+/**
+ * Memory allowed beyond the cached archive, mostly for garbage from filling the cache. A copy per host would far exceed
+ * it.
+ */
 const OVERHEAD_MIB = 150;
 const SLOW_S = 2;
 const CURL_TIMED_OUT = 28;
@@ -127,7 +130,7 @@ async function writeRows(pool: Pool, depot: DepotProcess, sha256: string, size: 
   return rows[0]?.id ?? "";
 }
 
-/** An open offer of the artifact; the agent that it is for. */
+/** Inserts an open offer of the artifact, and returns the recipient's UID. */
 async function offer(pool: Pool, artifact: string): Promise<string> {
   const agent = randomUUID();
   await pool.query(
@@ -138,7 +141,7 @@ async function offer(pool: Pool, artifact: string): Promise<string> {
   return agent;
 }
 
-/** MiB per second over all of them together. Each must bring all its bytes. */
+/** Returns the combined throughput in MiB/s. Throws if a download is incomplete. */
 async function downloadAll(downloads: readonly Download[]): Promise<number> {
   const startedAt = performance.now();
   const sizes = await Promise.all(downloads.map(downloadOne));
@@ -161,7 +164,7 @@ async function downloadSlowly({ url, headers }: Download): Promise<void> {
   });
 }
 
-/** A server that does nothing but give the file. */
+/** Starts the baseline, a static file server. */
 async function startStatic(file: string): Promise<{ name: string; url: string }> {
   return (await startNginx(file)) ?? (await startStreams(file));
 }

@@ -13,7 +13,7 @@ type Sizes = ReadonlyMap<string, number>;
 
 const HOSTS = 500;
 const PATIENTLY = { withinMs: 10 * 60_000, againMs: 1_000 };
-/** These are emptied automatically. */
+/** Tables that the server empties automatically, and that are therefore not measured. */
 const TRANSIENT = ["events", "notifications", "notification_deliveries", "notification_fleets", "plan_marks"];
 
 const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
@@ -51,7 +51,7 @@ async function measure(at: Stage, db: Pool): Promise<void> {
     await until("succeeded", async () => (await api.rollout("demo", n)).state === "succeeded", PATIENTLY);
     return compactSize(db);
   };
-  // An updater's row holds its last update, so it grows with the first rollout only.
+  // An updater's row stores its last update, so it grows with the first rollout only.
   const first = await rollOut("0.161.0", 1);
   const second = await rollOut("0.162.0", 2);
   report("a host with its first configuration and update", empty, first, 16);

@@ -62,7 +62,7 @@ function inMs(values: readonly number[]): string {
 
 /**
  * Browser code, as text because this file has no DOM types. It resolves with the milliseconds from `start` to the first
- * paint after `condition` holds.
+ * paint after `condition` is true.
  */
 function whenPainted(condition: string, start: string): string {
   return `new Promise((resolve) => {

@@ -65,7 +65,7 @@ try {
 async function newHost(): Promise<ProcessHost> {
   const host = await ProcessHost.create(archives, authority);
   const settings = settingsOf(host);
-  // the demo collector is a script for `node`; the defaults of what runs at rest
+  // The demo collector needs `node` on its PATH. Background work uses its default settings, for realistic idle cost.
   const environmentFile = join(host.root, "supervisor.env");
   writeFileSync(environmentFile, `PATH=${dirname(process.execPath)}:/usr/bin:/bin\n`);
   const supervisor = { ...settings.supervisor, environmentFile, stateReadInterval: "60s" };
@@ -119,7 +119,7 @@ async function startByHand(host: ProcessHost): Promise<Supervisor> {
   const [program = "", ...args] = settingsOf(host).supervisor.command;
   const child = spawn(program, args, { stdio: "ignore" });
   await once(child, "spawn");
-  while (!(await answers(host))) await delay(PROBE_MS); // whoever does it by hand looks, too
+  while (!(await answers(host))) await delay(PROBE_MS); // a manual restart also waits for health
   return child;
 }
 
@@ -129,7 +129,7 @@ async function stopByHand(child: Supervisor): Promise<void> {
   await exited;
 }
 
-/** Seconds between the last answer of the collector before `work` took it away and the first one after. */
+/** Seconds from the collector's last healthy response before `work` stopped it, to its first one afterward. */
 async function downtimeS(host: ProcessHost, work: () => Promise<void>): Promise<number> {
   while (!(await answers(host))) await delay(PROBE_MS);
   const done = work();
@@ -154,11 +154,12 @@ async function answers(host: ProcessHost): Promise<boolean> {
   });
 }
 
-/** Memory and CPU of the connected program: after its start, and after an update. */
+/** Idle memory and CPU of a connected updater after its start, and its idle memory after an update. */
 async function measureRest(): Promise<Figure[]> {
   const host = await newHost();
   await enableMetrics(host);
-  // as on a host whose disk it was read from: pages that were just written are counted in larger pieces
+  // Drop the executable from the page cache, as on a real host. Freshly written pages count toward RSS in larger
+  // chunks.
   execFileSync("dd", [`of=${executable}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0", "status=none"]);
   const listening = absentNotifyTool() === undefined ? await openNotifySocket() : undefined;
   try {
@@ -193,7 +194,9 @@ async function enableMetrics({ root }: ProcessHost): Promise<void> {
   set("supervisor.yaml", ["agent", "args"], ["--set=service.telemetry.metrics.level=basic"]);
 }
 
-/** An updater scrapes its collector only for a server that announces the capability. Its logs are read once. */
+/**
+ * An updater scrapes its collector only for a server that announces the capability. This also requests the logs once.
+ */
 async function acceptFlowReports(host: ProcessHost): Promise<void> {
   const { opamp } = host;
   while (!(await answers(host))) await delay(PROBE_MS);
@@ -208,7 +211,7 @@ async function acceptFlowReports(host: ProcessHost): Promise<void> {
   await opamp.until("a flow report", () => opamp.messages.some((message) => "run" in (reportIn(message) ?? {})));
 }
 
-/** What the service sets for the program. */
+/** The environment variables that the systemd unit sets for the updater. */
 function serviceEnvironment(): Record<string, string> {
   const unit = readFileSync(join(import.meta.dirname, "../deploy/systemd/myriarch-updater.service"), "utf8");
   return Object.fromEntries([...unit.matchAll(/^Environment=(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
@@ -222,7 +225,7 @@ function rssMib(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
 }
 
-/** Own and of children that ended (the programs that it ran); hundredths of a second are what Linux counts. */
+/** CPU seconds of a process and its exited children. Linux reports them in ticks of 10 ms. */
 function cpuSeconds(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");

@@ -1,4 +1,7 @@
-/** A repository as a large operator has it: every kind, inheritance, templates, per-site inventories. Same seed, same bytes. */
+/**
+ * Generates a large repository with every kind, inheritance, templates and per-site inventories. Deterministic per
+ * seed.
+ */
 export type RepositorySize = {
   fleets: number;
   samples: number;
@@ -7,7 +10,7 @@ export type RepositorySize = {
   executors: number;
   inventories: number;
   hostsPerInventory: number;
-  /** Scrape targets per blueprint: what makes real configurations long. */
+  /** Scrape targets per blueprint. Such lists are why real configurations are long. */
   targetsPerBlueprint: number;
 };
 

@@ -1,7 +1,7 @@
 /**
- * `myrctl validate` as a whole process against a process that only parses the same files with `yaml`; a repository near the
- * 64 MiB limit; and the server's judge when one file of many has changed. Every round is in processes of its own, ours and
- * the other by turns, so that what else the machine does disturbs both alike.
+ * Times `myrctl validate` against a process that only parses the same files with `yaml`. Also times a repository near
+ * the 64 MiB limit, and the server's validator after one file has changed. Each round uses new processes and alternates
+ * with the baseline, so that other load affects both equally.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -26,7 +26,7 @@ const ONE_FILE_SHARE = 0.1;
 const run = promisify(execFile);
 const SELF = fileURLToPath(import.meta.url);
 const MYRCTL = fileURLToPath(new URL("../src/bin/myrctl.ts", import.meta.url));
-/** Makes a process say on its last line how much memory it ever had. */
+/** Makes a process print its peak memory when it exits. */
 const SAY_PEAK = `data:text/javascript,process.on("exit",()=>console.log("\\npeakKiB="+process.resourceUsage().maxRSS))`;
 
 type Timed = { ms: number; peakMib: number };
@@ -69,7 +69,7 @@ async function main(): Promise<void> {
     const [warm, cold] = [seconds((it) => it.judge.warmMs), seconds((it) => it.judge.coldMs)];
     say(atMostTimes("one changed file, on the server", warm, cold, ONE_FILE_SHARE, "s"));
     const big = await timed([MYRCTL, "validate", largest.folder]).catch((error: unknown) => {
-      // a machine that is too slow runs over the budget: that is a figure, not a fault of the benchmark
+      // A slow machine exceeds the time budget. Report that as a result, not as an error.
       if (!/time_budget_exceeded/.test((error as { stdout?: string }).stdout ?? "")) throw error;
       return undefined;
     });
@@ -95,7 +95,7 @@ async function write(to: string, size: RepositorySize): Promise<{ folder: string
   return { folder: to, files: files.size, mib: bytes / 1024 ** 2 };
 }
 
-/** One process, from its start to its end. It must succeed: a repository with issues would be another measurement. */
+/** Times one process. It must succeed, because an invalid repository would measure different work. */
 async function timed(args: readonly string[]): Promise<Timed> {
   const startedAt = performance.now();
   const { stdout } = await run(process.execPath, ["--import", SAY_PEAK, ...args], { maxBuffer: 64 * 1024 ** 2 });
@@ -105,14 +105,14 @@ async function timed(args: readonly string[]): Promise<Timed> {
   return { ms, peakMib: peakKib / 1024 };
 }
 
-/** What it is measured against. */
+/** The baseline: parses every file without validating it. */
 async function onlyParse(from: string): Promise<void> {
   for (const entry of await readdir(from, { recursive: true, withFileTypes: true })) {
     if (entry.isFile()) parseAllDocuments(await readFile(join(entry.parentPath, entry.name), "utf8"));
   }
 }
 
-/** The judge's first revision, and its second, in which one fleet differs. */
+/** Times the server's validator on a first revision, then on a second in which one fleet differs. */
 async function coldAndWarm(from: string): Promise<{ coldMs: number; warmMs: number }> {
   const withId = (file: RepositoryFile): RepositoryFile =>
     file.bytes === undefined ? file : { ...file, oid: createHash("sha1").update(file.bytes).digest("hex") };

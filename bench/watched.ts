@@ -17,9 +17,9 @@ import type { Bench } from "./rollout/scenario.ts";
 
 const [WATCHED = 0] = sizesOr([10_000]);
 const [GROUPS, MANAGED] = [50, 1_000];
-/** Below what the server lets in (`agents.acceptRate`, 200). */
+/** Below the server's limit (`agents.acceptRate`, 200). */
 const CONNECTS_PER_SECOND = 150;
-/** Those of the `opamp` extension. */
+/** The capabilities that the collector's `opamp` extension reports. */
 const CAPABILITIES = 0x6805n;
 const LOADS = 10;
 const SILENT = { info: () => undefined, warn: () => undefined, error: () => undefined };

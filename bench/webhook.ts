@@ -16,10 +16,10 @@ import { atMost, median } from "./report.ts";
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 1_000);
 const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 3);
 const STEP_MS = 100;
-/** Hosts per second, two connections each: below what the server lets in (`agents.acceptRate`, 200). */
+/** Hosts per second, two connections each: below the server's limit (`agents.acceptRate`, 200). */
 const CONNECTS = 80;
 const SETTLED_MS = 15 * 60_000;
-/** The one step back to the version before is always allowed, so both are offered again and again. */
+/** A downgrade to the previous version is always allowed, so the rounds can alternate between these two. */
 const VERSIONS = ["0.162.0", "0.161.0"] as const;
 
 const policy = `apiVersion: myriarch.dev/v1alpha1
@@ -43,7 +43,7 @@ try {
   await startHosts(stage, { realHosts: [], simArgs: [`--step-ms=${STEP_MS}`, `--connect-per-second=${CONNECTS}`] });
   const secret = (await readFile(join(dataDir, "server", "webhook-secret"), "utf8")).trim();
   await begin(stage, api);
-  // both versions once before anything is measured: the artifacts are fetched and copied
+  // The first two rounds are not measured, because they fetch and replicate the artifacts.
   const times: number[] = [];
   for (let round = 0; round < ROUNDS + 2; round += 1) {
     const ms = await firstOffer(stage, secret, round + 2, VERSIONS[round % 2] ?? "");
@@ -57,7 +57,7 @@ try {
   await rm(dataDir, { recursive: true, force: true });
 }
 
-/** Every host runs 0.161.0 and is configured. */
+/** Sets up the fleet, and waits until every host runs 0.161.0 and is configured. */
 async function begin(at: Stage, api: TourApi): Promise<void> {
   await at.repository.commit("The bench fleet", async (work) => {
     await writeFile(join(work, "policies", "bench.yaml"), policy);
@@ -72,7 +72,7 @@ async function settled(api: TourApi, n: number): Promise<void> {
   await until(`rollout ${n}`, hasSucceeded, { withinMs: SETTLED_MS });
 }
 
-/** Pushes, delivers at once, and waits for the first offer of rollout `n`; milliseconds from the delivery on. */
+/** Pushes a commit and sends the webhook. Returns the milliseconds from the webhook to rollout `n`'s first offer. */
 async function firstOffer(at: Stage, secret: string, n: number, version: string): Promise<number> {
   await at.repository.commit(version, (work) =>
     editYaml(join(work, "fleets", "demo.yaml"), ["spec", "version", "target"], version),
@@ -97,7 +97,7 @@ async function firstOffer(at: Stage, secret: string, n: number, version: string)
   throw new Error(`no offer of rollout ${n}`);
 }
 
-/** Where the time went. */
+/** Lists when rollout `n` reached each stage, relative to the webhook. */
 async function describeSteps(n: number, deliveredAt: Date): Promise<string> {
   const { rows } = await database.query<Record<string, Date>>(
     `select g.applied_at as applied, r.created_at as planned, r.prepared_at as prepared, r.started_at as started, o.*

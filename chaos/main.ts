@@ -4,7 +4,7 @@ import { DEPOT_USAGE, chaosDepot } from "./depot/command.ts";
 import { ROLLOUT_USAGE, chaosRollout } from "./rollout/command.ts";
 import { UPDATER_USAGE, chaosUpdater } from "./updater/command.ts";
 
-// Programs are started again a thousand times, and half of what a start costs is compiling them.
+// Cache compiled code: programs restart a thousand times, and compiling takes half of each start.
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("../node_modules/.cache/compiled", import.meta.url));
 
 const PARTS = {

@@ -8,7 +8,7 @@ type Known = NonNullable<ParseArgsConfig["options"]>;
 export type Values<O extends Known> = ReturnType<typeof parseArgs<{ args: string[]; options: O }>>["values"];
 type Part<O extends Known> = {
   options: O;
-  /** Options that are whole numbers above 0, where they are given. */
+  /** Options that must be positive integers, if given. */
   numbers: readonly (keyof O & string)[];
   usage: string;
   /** Additional validation. */
@@ -36,7 +36,9 @@ function wrongNumber(values: object, numbers: readonly string[]): string | undef
 }
 const WHOLE = /^[1-9]\d*$/;
 
-/** Says which signal asked the run to end, as soon as one did; runs that have begun clean up after themselves. */
+/**
+ * Catches SIGINT and SIGTERM so that runs can clean up. The returned function names the signal, once one has arrived.
+ */
 export function endsBySignal(): () => string | undefined {
   let stopped: string | undefined;
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => (stopped ??= `ended by ${signal}`));

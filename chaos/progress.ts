@@ -1,4 +1,4 @@
-/** Says once a minute how far a long run is: one that is silent for an hour looks as if it hung. */
+/** Prints progress once a minute, so that a long run does not appear to hang. */
 const EVERY_MS = 60_000;
 
 export function createProgress(say: (line: string) => void = (line) => console.error(line)) {

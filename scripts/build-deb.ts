@@ -12,7 +12,7 @@ const run = promisify(execFile);
 /** xz at level 1 takes a quarter of the CPU time of its default level, for packages that are about 12% larger. */
 const COMPRESSION = { xz: ["-Zxz", "-z1"], none: ["-Znone"] };
 
-/** Makes one package in `folder`; the result is its path. Only the updater can be built for another `machine`. */
+/** Builds one package in `folder` and returns its path. Only the updater can be built for another `machine`. */
 export function buildDeb(
   part: Part,
   folder: string,
@@ -45,7 +45,7 @@ async function writeControl(
   const folder = join(tree, "DEBIAN");
   const write = async (file: string, text: string, mode = 0o644): Promise<void> => {
     await writeFile(join(folder, file), text);
-    await chmod(join(folder, file), mode); // whatever the umask is
+    await chmod(join(folder, file), mode); // independent of the umask
   };
   await mkdir(folder);
   await chmod(folder, 0o755);

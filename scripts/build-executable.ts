@@ -72,16 +72,16 @@ async function makeBlob(work: string, useCodeCache: boolean): Promise<string> {
     useCodeCache,
     // Without the "--", Node.js would take the `--env-file` of `enroll` for its own option.
     execArgv: [...V8_FLAGS, "--use-system-ca", "--"],
-    execArgvExtension: "none", // NODE_OPTIONS of whoever starts it must not change what runs as root
+    execArgvExtension: "none", // the caller's NODE_OPTIONS must not change what runs as root
     assets: { version: join(work, "version"), licences: join(work, "licences") },
   };
   await writeFile(join(work, "sea.json"), JSON.stringify(config));
-  // with the same flags: compiled code is taken from the cache only by a V8 that was started like the one that made it
+  // Pass the runtime flags here too: V8 uses a code cache only if it was created with the same flags.
   await promisify(execFile)(process.execPath, [...V8_FLAGS, "--experimental-sea-config", join(work, "sea.json")]);
   return config.output;
 }
 
-/** Writes `<path>.sha256`, as `sha256sum -c` reads it; the result is the sum. */
+/** Writes `<path>.sha256` in the format of `sha256sum -c`, and returns the checksum. */
 export async function writeSum(path: string): Promise<string> {
   const sum = createHash("sha256")
     .update(await readFile(path))

@@ -33,7 +33,7 @@ export async function bundleMyrctl(file: string): Promise<void> {
   const packages = await bundle(join(PARTS, "entry.ts"), file, {
     target: "node20",
     format: "esm",
-    lineLimit: 160, // Node prints the line of an uncaught error
+    lineLimit: 160, // short lines, since Node prints the source line of an uncaught error
     banner: { js: HEAD },
     define: { EMBEDDED: JSON.stringify({ version: ownVersion(), starter: starterFiles() }) },
     plugins: [selfContained],

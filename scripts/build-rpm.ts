@@ -11,7 +11,7 @@ const PAYLOAD = { xz: "w1.xzdio", none: "w.ufdio" };
 /** The folders that belong to the package. Its other folders are the system's. */
 const OWN_FOLDER = /myriarch|^opt\/otelcol$|\.service\.d$/;
 
-/** Makes the package in `folder`; the result is its path. */
+/** Builds the package in `folder` and returns its path. */
 export function buildRpm(
   folder: string,
   compression: Compression,

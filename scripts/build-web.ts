@@ -1,7 +1,6 @@
 /**
- * `npm run build`: the pages of `web/` as files that the server serves (`web/dist`), with compressed copies beside them,
- * and a stamp that says from which sources they are. Fails, and leaves the build before in place, when a page is larger
- * than its budget. Several at once are one: they wait for each other.
+ * `npm run build`: builds the web UI into `web/dist`, with compressed copies and a stamp that identifies the sources.
+ * If a page exceeds its size budget, the build fails and the previous one stays in place.
  */
 import { existsSync } from "node:fs";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -17,7 +16,7 @@ const DIST = join(ROOT, "web", "dist");
 const NEXT = join(ROOT, "web", `.dist-${process.pid}`);
 const COMPRESSED = /\.(js|css|svg|html)$/;
 
-// Vite takes this from the outside, and a test that builds would get the larger pages of development.
+// Vite reads NODE_ENV, so a build started by a test would otherwise produce the larger development bundle.
 process.env["NODE_ENV"] = "production";
 
 try {

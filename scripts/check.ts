@@ -1,6 +1,6 @@
 /**
- * The gate: types, lint, format, arrows, dead code, unit tests, each with its time. Runs all of them, shows what the
- * failed ones said, and fails naming the first. The commands are those of package.json.
+ * Runs the checks of package.json: types, lint, format, dependency rules, dead code, generated code and unit tests. A
+ * failure does not stop the later checks. Prints each check's duration, and the output of those that fail.
  */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const STEPS: readonly { name: string; command: string | undefined }[] = [
   { name: "arrows", command: scripts["arrows"] },
   { name: "dead code", command: scripts["dead"] },
   { name: "generated protocol", command: "node scripts/generate-protocol.ts --check" },
-  // `--no-units`: for whoever runs all tests next and so runs them anyway
+  // `--no-units` is for callers that run the full test suite next.
   ...(process.argv.includes("--no-units") ? [] : [{ name: "unit tests", command: "vitest run --project unit" }]),
 ];
 

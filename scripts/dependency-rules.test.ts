@@ -24,7 +24,7 @@ const FORBIDDEN = [
 
 type Report = { summary: { violations: { from: string; to: string; rule: { name: string; severity: string } }[] } };
 
-test("each forbidden import is an error of its rule", async () => {
+test("each forbidden import is reported as an error by the expected rule", async () => {
   const tree = await mkdtemp(join(tmpdir(), "dependency-rules-"));
   onTestFinished(() => rm(tree, { recursive: true }));
   const write = async (file: string, text: string): Promise<void> => {

@@ -9,10 +9,10 @@ import { createPlugins } from "../src/server/plugins.ts";
 import { parseServerConfig } from "../src/domain/config/server-config.ts";
 import { openPool } from "../src/store/database.ts";
 
-/** Never connected to. */
+/** A placeholder URL. No connection is ever opened. */
 const NOWHERE = "postgres://nobody@127.0.0.1:1/none";
 
-/** The OpenAPI document as JSON; its version is left out, since a release changes no call. */
+/** Returns the OpenAPI document as JSON. Its version is fixed at "0", so that a release alone does not change it. */
 export async function describeApi(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "describe-api-"));
   const pool = openPool(NOWHERE, () => undefined);

@@ -1,4 +1,7 @@
-/** Writes docs/reference/access.md from the table of who may call what. Run `node scripts/generate-access.ts` after adding a call. */
+/**
+ * Writes docs/reference/access.md from the API's access table. Run `node scripts/generate-access.ts` after adding an
+ * endpoint.
+ */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { ACCESS, CALLER_ROLES, CALLS, mayCall, type ApiCall } from "../src/domain/access/access.ts";

@@ -1,7 +1,7 @@
 /**
- * Writes src/client/generated/api.ts: the types of every call, from the description of the API. The tool needs an older
- * TypeScript than ours, so it is installed apart, from scripts/client-tools with its lock, into the user's cache.
- * Whether the file is current is asked by a unit test, which needs neither tool nor network.
+ * Generates the client's types, src/client/generated/api.ts, from the OpenAPI document. The generator needs an older
+ * TypeScript than ours, so it is installed separately from scripts/client-tools into the user's cache. A unit test
+ * checks that the file is up to date, without the generator or a network.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -19,7 +19,7 @@ const LOCKED = ["package.json", "package-lock.json"] as const;
 /** Stands for `string & {}`, which accepts any string but, unlike `string`, keeps the other members of its union. */
 const ANY_OTHER = "<any other string>";
 
-/** What the first line of the generated file must say to be current. */
+/** The first line of an up-to-date generated file. It contains the hash of the OpenAPI document. */
 export const headOf = (description: string): string =>
   `// made by node scripts/generate-client.ts from the description ${createHash("sha256").update(description).digest("hex")}`;
 
@@ -52,7 +52,7 @@ function withOpenUnions(description: string): string {
   return JSON.stringify(document);
 }
 
-/** The folder of the installed tools; one per lock. */
+/** Installs the generator unless it is cached, and returns its folder. Each lock file gets its own folder. */
 async function installTools(): Promise<string> {
   const hash = createHash("sha256");
   for (const name of LOCKED) hash.update(await readFile(join(TOOLS, name)));

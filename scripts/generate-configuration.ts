@@ -8,11 +8,13 @@ import { serverSchema } from "../src/domain/config/server-schema.ts";
 const PAGE = new URL("../docs/reference/configuration.md", import.meta.url);
 const MEANINGS = new URL("docs/configuration-meanings.yaml", import.meta.url);
 const SCHEMAS = { myriarchd: serverSchema, "myriarch-depot": depotSchema };
-/** Optional in the schema because a variable may stand in for the file. */
+/** Keys documented as required, but optional in the schema because an environment variable can replace the file. */
 const REQUIRED_BY_RULE = new Set(["depots.controlTokenFile", "depots.readTokenFile"]);
 const MIB = 1024 ** 2;
 
-/** Each key below `path` with its default; `absent` is what the wrappers around `schema` say about leaving it out. */
+/**
+ * Lists each key below `path` with its default. `absent` is the Default cell derived from the enclosing zod wrappers.
+ */
 function keysOf(schema: z.core.$ZodType, path: string[] = [], absent = "*required*"): [string, string][] {
   if (schema instanceof z.ZodOptional) return keysOf(schema.unwrap(), path, "*none*");
   if (schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {

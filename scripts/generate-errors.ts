@@ -1,4 +1,6 @@
-/** Writes docs/reference/errors.md from the one catalogue of errors. Run `node scripts/generate-errors.ts` after adding a code. */
+/**
+ * Writes docs/reference/errors.md from the error catalog. Run `node scripts/generate-errors.ts` after adding a code.
+ */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { ERRORS, type ErrorCode } from "../src/domain/errors.ts";
@@ -36,7 +38,7 @@ const SECTIONS = {
   Depots: DEPOTS,
   Signatures: SIGNATURES,
 };
-/** Total: a new code does not compile before it has its entry in error-advice/. */
+/** Exhaustive: a new error code does not compile until it has an entry in error-advice/. */
 const ADVICE: Record<ErrorCode, { cause: string; advice: string }> = {
   ...REQUESTS,
   ...SERVER,

@@ -1,4 +1,4 @@
-/** Fills the marked parts of docs/guides/policies.md with what the planner makes of the starter policy. */
+/** Fills the marked parts of docs/guides/policies.md with the planner's results for the starter policy. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { DateTime } from "luxon";
 import { parse } from "yaml";

@@ -1,6 +1,6 @@
 /**
- * Turns src/protocol/opamp.proto into static code (src/protocol/generated/): decoding without reflection or eval, the
- * same for server and host. `--check` writes nothing and fails when the checked-in code is not what the proto says.
+ * Generates static code from src/protocol/opamp.proto into src/protocol/generated/, so that server and host decode
+ * without reflection or eval. `--check` writes nothing, and fails if the committed code is out of date.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ try {
   rmSync(folder, { recursive: true });
 }
 
-/** The types come from a run with comments, because pbjs makes them out of its comments; the code is kept without. */
+/** Runs pbjs twice: with comments, from which it derives the types, and without them for the code that we commit. */
 function generate(into: string): Map<string, string> {
   const run = (out: string, extra: string[]): void => {
     const proto = join(ROOT, "src/protocol/opamp.proto");

@@ -1,4 +1,7 @@
-/** docs/reference/schema.md and the example's schema files say what the definitions say. After a change: node scripts/generate-schema.ts */
+/**
+ * docs/reference/schema.md and the example's schema files match the schema definitions. After a change: node
+ * scripts/generate-schema.ts
+ */
 import { readdir, readFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -12,7 +15,7 @@ describe("docs/reference/schema.md", () => {
   test("is what the generator writes", async () => {
     expect(await readFile(SCHEMA_PAGE, "utf8")).toBe(schemaPage());
   });
-  test("explains every code of an issue, and no code that does not exist", async () => {
+  test("explains exactly the issue codes that exist", async () => {
     expect(Object.keys(CODE_NOTES).toSorted()).toEqual(Object.keys(ISSUE_CODES).toSorted());
     const page = await readFile(SCHEMA_PAGE, "utf8");
     for (const code of Object.keys(ISSUE_CODES)) expect(page).toContain(`\n### ${code}\n`);
@@ -40,7 +43,7 @@ describe("the schema files of examples/quickstart", () => {
     expect(files.toSorted()).toEqual([...schemaFiles().keys()].toSorted());
     for (const [name, text] of schemaFiles()) expect(await readFile(join(EXAMPLE_SCHEMAS, name), "utf8")).toBe(text);
   });
-  test("are named by the first line of each file of its kind", async () => {
+  test("are referenced, by kind, in the first line of each YAML file", async () => {
     const root = join(EXAMPLE_SCHEMAS, "..");
     const all = await readdir(root, { recursive: true });
     const yaml = all.filter((path) => path.endsWith(".yaml"));

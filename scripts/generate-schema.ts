@@ -1,6 +1,6 @@
 /**
- * Writes docs/reference/schema.md and the schema files of examples/quickstart, all from the definitions that validate. Run
- * `node scripts/generate-schema.ts` after changing a kind or a code of an issue.
+ * Writes docs/reference/schema.md and the schema files of examples/quickstart, from the validator's own definitions.
+ * Run `node scripts/generate-schema.ts` after changing a kind or an issue code.
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -15,7 +15,7 @@ export class InstallError extends Error {}
 
 const say = (line) => process.stderr.write(`myriarch: ${line}\n`);
 
-/** Afterwards the packages of the lock are installed and the pinned Node and PostgreSQL answered. */
+/** Installs the locked packages if needed, and checks that the pinned Node and PostgreSQL run. */
 export async function ensureInstalled(root) {
   if (stampFits(root)) return;
   mkdirSync(join(root, ".myriarch"), { recursive: true });
@@ -32,7 +32,7 @@ export async function ensureInstalled(root) {
   }
 }
 
-/** What the tree was made from: another lock file, machine or Node makes another tree. */
+/** The expected stamp. It changes with the lock file, the platform and the pinned Node version. */
 export function wantedStamp(root) {
   const lockFile = readFileSync(join(root, "package-lock.json"));
   const hash = createHash("sha256").update(lockFile).digest("hex");
@@ -58,7 +58,7 @@ function writeStamp(root) {
 const readLock = (root) => JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages;
 const pinnedNode = (root) => readLock(root)["node_modules/node"]?.version;
 
-/** Whether somebody ran `npm ci` by hand: every package of the lock that belongs on this machine is there, in its version. */
+/** Whether every locked package for this platform is installed in its locked version, as after a manual `npm ci`. */
 export function treeFits(root) {
   return Object.entries(readLock(root)).every(([path, entry]) => {
     if (path === "") return true;
@@ -75,7 +75,7 @@ const isForHere = ({ os = [], cpu = [], libc }) =>
 function runNpmCi(root) {
   say("installing dependencies (npm ci) …");
   return new Promise((resolve, reject) => {
-    // Warnings would be dozens of lines about the Node that npm runs on, which is not the one that runs us.
+    // Hide warnings: npm would print dozens about its own Node version, which our programs do not use.
     const npm = spawn(...npmCommand(["ci", "--no-audit", "--no-fund", "--loglevel=error"]), {
       cwd: root,
       stdio: ["ignore", 2, 2],
@@ -87,7 +87,7 @@ function runNpmCi(root) {
   });
 }
 
-/** Install scripts may have been switched off, silently: without them there is no Node 24 and PostgreSQL lacks links. */
+/** Detects disabled install scripts. Without them, the pinned Node is missing and PostgreSQL lacks its symlinks. */
 function checkTree(root) {
   if (!nodeAnswers(root))
     throw new InstallError(
@@ -111,7 +111,7 @@ const lastPostgresError = (native) => {
   return error?.message ?? stderr.trim().split("\n").at(-1);
 };
 
-/** What the package's own install script does; npm packages cannot hold links. */
+/** Creates PostgreSQL's symlinks as its install script would, because npm packages cannot contain symlinks. */
 export function makeLinks(native) {
   const links = JSON.parse(readFileSync(join(native, "pg-symlinks.json"), "utf8"));
   for (const { source, target } of links) {

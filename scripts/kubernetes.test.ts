@@ -1,4 +1,6 @@
-/** deploy/kubernetes: manifests, configurations and page fit each other and our parsers; no cluster is needed to know that. */
+/**
+ * Checks without a cluster that the manifests, configurations and README in deploy/kubernetes are valid and consistent.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
@@ -64,7 +66,7 @@ const containerOf = (it: Workload) => it.spec.template.spec.containers[0];
 const podsOf = ({ metadata, spec }: Workload): string[] =>
   Array.from({ length: spec.replicas }, (_, n) => `${metadata.name}-${n}`);
 
-/** What the page has people make: names of secrets and ConfigMaps, and the files in them. */
+/** The Secrets and ConfigMaps that the README tells users to create, mapped to their file names. */
 const madeByHand = new Map(
   Array.from(
     page.matchAll(/create (?:secret generic|configmap) (\S+)((?: --from-file=\S+)+)/g),
@@ -102,7 +104,7 @@ function serverSettings(it: Workload) {
   expect(parsed.warnings).toEqual([]);
   return { settings: parsed.settings, text };
 }
-/** Each pod reads the file that is called like it. */
+/** Each depot pod reads the configuration file named after it. */
 const depotSettings = podsOf(depot).map((pod) => {
   const path = containerOf(depot).args[2]?.replace("$(POD_NAME)", pod) ?? "";
   const text = maps.get("myriarch-depots")?.[path.replace("/etc/myriarch/", "")] ?? "";
@@ -111,14 +113,17 @@ const depotSettings = podsOf(depot).map((pod) => {
 const pathsIn = (text: string): string[] => text.match(/\/(?:run\/secrets|etc)\/[\w./-]+/g) ?? [];
 
 describe("configurations", () => {
-  test.each([api, worker])("the server's is valid without warnings, and each file that it names is mounted", (it) => {
-    const { settings, text } = serverSettings(it);
-    expect(settings).toMatchObject({ mode: "production", temporal: { namespace: "myriarch" } });
-    expect(pathsIn(text).length).toBeGreaterThan(5);
-    for (const path of [...pathsIn(text), containerOf(it).args[2]]) expect(filesOf(it)).toContain(path);
-  });
+  test.each([api, worker])(
+    "the server configuration is valid without warnings, and each file that it names is mounted",
+    (it) => {
+      const { settings, text } = serverSettings(it);
+      expect(settings).toMatchObject({ mode: "production", temporal: { namespace: "myriarch" } });
+      expect(pathsIn(text).length).toBeGreaterThan(5);
+      for (const path of [...pathsIn(text), containerOf(it).args[2]]) expect(filesOf(it)).toContain(path);
+    },
+  );
 
-  test("the base alone is valid too", () => {
+  test("the server configuration is also valid with the Kustomize base alone", () => {
     const base = renderManifests(`${folder}base`).find(({ metadata }) => metadata.name === "myriarch-installation");
     const text = maps.get("myriarch-server")?.["server.yaml"] ?? "";
     expect(parseServerConfig(text, "server.yaml", configMap.parse(base).data)).toMatchObject({
@@ -127,18 +132,18 @@ describe("configurations", () => {
     });
   });
 
-  test("every depot has one of its own, with its name, its disks and mounted tokens", () => {
+  test("every depot has its own configuration, with its name, its disks and mounted tokens", () => {
     expect(depotSettings.length).toBe(serverSettings(worker).settings.artifacts.minCopies);
     expect(Object.keys(maps.get("myriarch-depots") ?? {})).toEqual(podsOf(depot).map((pod) => `${pod}.yaml`));
     for (const { pod, path, text, settings } of depotSettings) {
       expect(settings.nodeId).toBe(pod);
-      // below the mount point: there the file system has files of its own
+      // A disk is a subfolder, because the file system has its own files at the mount point.
       expect(settings.disks).toEqual(claimsOf(depot).map((mount) => `${mount}/data`));
       for (const file of [path, ...pathsIn(text)]) expect(filesOf(depot)).toContain(file);
     }
   });
 
-  test("what a worker stages, and its clone, are on its own volume", () => {
+  test("a worker's staging folder and Git clone are on its own volume", () => {
     const { artifacts, gitops } = serverSettings(worker).settings;
     expect(claimsOf(worker)).toHaveLength(1);
     for (const path of [artifacts.stagingDir, gitops.cloneDir ?? artifacts.stagingDir])
@@ -147,7 +152,7 @@ describe("configurations", () => {
 });
 
 describe("ports", () => {
-  test("are those on which the programs listen", () => {
+  test("match the ports on which the programs listen", () => {
     const { server, telemetry } = serverSettings(api).settings;
     expect(portsOf(api)).toEqual({ http: server.listen.port, metrics: telemetry.metricsListen.port });
     expect(portsOf(worker)).toEqual({ metrics: telemetry.workerMetricsListen?.port });
@@ -159,7 +164,7 @@ describe("ports", () => {
       });
   });
 
-  test("that probes, services and policies name exist", () => {
+  test("exist for every reference in a probe, service or network policy", () => {
     const behind = (selector: z.output<typeof labels>): string[] => {
       const found = workloads.find(
         ({ spec }) => JSON.stringify(spec.template.metadata.labels) === JSON.stringify(selector),
@@ -219,7 +224,7 @@ describe("ports", () => {
 describe("pods", () => {
   test.each(workloads)("of $metadata.name run without root, and write only where a volume is", (it) => {
     const { securityContext, volumes } = it.spec.template.spec;
-    // the image names its account, and Kubernetes wants a number: that of `node` in the official image
+    // `runAsNonRoot` needs a numeric user. 1000 is the UID of `node` in the official image.
     expect(readFileSync(`${root}Dockerfile`, "utf8")).toMatch(/^USER node$/m);
     expect(securityContext).toMatchObject({
       runAsNonRoot: true,
@@ -252,14 +257,14 @@ describe("pods", () => {
     ]);
   });
 
-  test("a worker gets the time that it may take to drain, also with an API beside it", () => {
+  test("a worker's grace period covers its drain timeout, even if the pod also runs the API", () => {
     const { drainTimeoutMs } = serverSettings(worker).settings.artifacts;
     const [, stopMs = ""] = /STOP_MS = ([\d_]+)/.exec(readFileSync(`${root}src/server/supervise.ts`, "utf8")) ?? [];
     const graceMs = worker.spec.template.spec.terminationGracePeriodSeconds * 1_000;
     expect(graceMs).toBeGreaterThan(drainTimeoutMs + 2 * Number(stopMs.replaceAll("_", "")));
   });
 
-  test("with uploads a worker's pod has both roles", () => {
+  test("with the uploads component, a worker's pod runs both roles", () => {
     const found = renderManifests(`${folder}example`, [UPLOADS]).find(
       ({ kind, metadata }) => kind === "StatefulSet" && metadata.name === "myriarch-worker",
     );
@@ -267,7 +272,7 @@ describe("pods", () => {
   });
 });
 
-test("the page registers each depot at an address that it has", () => {
+test("the README registers each depot at its real address", () => {
   const { control, read } = portsOf(depot);
   expect(page).toContain(
     `for n in ${podsOf(depot)

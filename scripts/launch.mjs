@@ -4,8 +4,8 @@
  * installed: `node scripts/launch.mjs <program> [argument…]`. Keeps the caller's working directory. No dependencies.
  * The commands of the installed package start here too, and run the built programs in `lib/`.
  *
- * It stays as a parent (Node 20 cannot replace itself by another program), in the same process group: Ctrl-C on the
- * terminal reaches both, so it ignores that one, passes TERM and HUP on, and ends as the program ended.
+ * The launcher remains the parent, because Node 20 has no exec. Both share a process group, so Ctrl-C on the
+ * terminal reaches both. The launcher ignores SIGINT, forwards SIGTERM and SIGHUP, and exits as the program did.
  */
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync, readdirSync, realpathSync } from "node:fs";
@@ -31,18 +31,18 @@ const OTHER_PROGRAMS = {
   "scorecard-record": "test/scorecard/record/main.ts",
 };
 
-/** What serves the pages, or tests them. The quickstart builds them itself, while its services start. */
+/** Programs that need the web UI to be built first. The quickstart builds it itself, while its services start. */
 const WITH_PAGES = ["myriarchd", "test", "bench"];
 
-/** Runs the program to its end and ends this process the same way: its exit code, or its signal. */
+/** Runs the program, then exits with the same exit code or signal. */
 export async function launch(program, args) {
   if (Number(process.versions.node.split(".")[0]) < 20)
     return fail(`Node ${process.version} is too old: Node 20 or newer is needed`);
-  // npm never packs the lock file.
+  // Only a clone has the lock file, because npm never packs it.
   return existsSync(join(ROOT, "package-lock.json")) ? launchInClone(program, args) : launchInstalled(program, args);
 }
 
-/** Writes nothing below ROOT. */
+/** Starts a program of the installed package, without writing below ROOT. */
 async function launchInstalled(program, args) {
   const file = join(ROOT, "lib", "bin", `${program}.js`);
   if (!existsSync(file))

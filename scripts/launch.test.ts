@@ -41,7 +41,7 @@ afterEach(async () => {
   await rm(clone, { recursive: true, force: true });
 });
 
-/** A program that says how it was started; with `wait` it stays until a signal and says which. */
+/** A program that prints how it was started. With `wait`, it runs until it gets a signal, and prints that too. */
 const REPORT = `
 const say = () => console.log(JSON.stringify({ node: process.version, args: process.argv.slice(2), cwd: process.cwd() }));
 const [what, value] = process.argv.slice(2);
@@ -57,10 +57,10 @@ if (what === "wait") {
       console.log(name + " " + signals);
       clearInterval(stay);
     });
-  say(); // whoever reads it sends a signal at once
+  say(); // last, because the test sends a signal as soon as it reads this
 }
 `;
-/** What \`npm ci\` leaves behind when all is well; waits for the file \`hold\` to go, if there is one. */
+/** A fake, successful `npm ci`. It blocks while the file `hold` exists. */
 const INSTALL = `
 echo "$PWD $*" >> npm-calls
 while [ -e hold ]; do sleep 0.02; done
@@ -103,7 +103,7 @@ async function run(args: string[], options?: Parameters<typeof launch>[1]) {
 }
 
 describe("installing", () => {
-  test("a clone without packages is installed once, and standard output stays the program's", async () => {
+  test("a clone without packages is installed once, and standard output contains only the program's output", async () => {
     const first = await run(["myrctl", "agents", "list"]);
     expect(first).toMatchObject({ code: 0, err: expect.stringContaining("npm ci") });
     expect(JSON.parse(first.out)).toMatchObject({ node: process.version, args: ["agents", "list"] });
@@ -114,7 +114,7 @@ describe("installing", () => {
     expect(await npmCalls()).toBe(1);
   });
 
-  test("two starts at once install once: the second waits and says for whom", async () => {
+  test("two concurrent starts install once: the second waits and prints the first one's PID", async () => {
     await writeFile(join(clone, "hold"), "");
     const first = launch(["myrctl"]);
     await expect.poll(npmCalls).toBe(1);
@@ -156,14 +156,14 @@ describe("installing", () => {
       }),
     );
 
-  test("a tree that somebody installed by hand is checked and kept", async () => {
+  test("manually installed packages are checked and kept", async () => {
     execFileSync("/bin/sh", [join(clone, "fake", "npm")], { cwd: clone });
     expect(await run(["myrctl"])).toMatchObject({ code: 0, err: "" });
     expect(await npmCalls()).toBe(1);
     expect(existsSync(join(clone, "node_modules", ".myriarch-stamp"))).toBe(true);
   });
 
-  test("install scripts that did not run are named in one line, and the tree is not stamped", async () => {
+  test("disabled install scripts are reported in one line, and no stamp is written", async () => {
     await fakeNpm(
       `mkdir -p node_modules/node; echo '{"version":"${process.versions.node}"}' > node_modules/node/package.json`,
     );
@@ -173,7 +173,7 @@ describe("installing", () => {
     expect(existsSync(join(clone, "node_modules", ".myriarch-stamp"))).toBe(false);
   });
 
-  test("a failed npm ci is the launcher's failure, in one line", async () => {
+  test("a failed npm ci makes the launcher exit with 1 and a one-line error", async () => {
     await fakeNpm("echo no network >&2; exit 7");
     const { code, err } = await run(["myrctl"]);
     expect(code).toBe(1);
@@ -181,7 +181,7 @@ describe("installing", () => {
   });
 });
 
-describe("a program that stays until it should end", () => {
+describe("a long-running program", () => {
   const STAYS = `
     import { untilEnd } from "../embedded/until-end.ts";
     const ended = untilEnd(() => { console.log("insisted"); process.exit(130); });
@@ -197,20 +197,20 @@ describe("a program that stays until it should end", () => {
     return { ...launched, group: -(launched.child.pid ?? 0) };
   };
 
-  test("ends when the launcher above it was killed -9 and could pass nothing on", async () => {
+  test("exits when its launcher is killed with SIGKILL", async () => {
     const { child, said } = await stay();
     child.kill("SIGKILL");
     await expect.poll(() => said.out).toBe("stays\nlauncher gone\n");
   });
 
-  test("takes one keystroke that arrives several times as one, and a later one as insisting", async () => {
+  test("treats duplicate SIGINTs of one Ctrl-C as one, and a later Ctrl-C as a forced exit", async () => {
     const { said, ended, group } = await stay("slowly");
     process.kill(group, "SIGINT");
     process.kill(group, "SIGINT");
     await expect.poll(() => said.out).toBe("stays\ninterrupt\n");
     const insistAgain = setInterval(() => said.out.includes("insisted") || signalProcess(group, "SIGINT"), 100);
     try {
-      // Each of these is within 300 ms of the one before: what counts is the time since the first.
+      // Each signal comes within 300 ms of the previous one, so this shows that time is counted from the first.
       expect(await ended).toEqual([130, null]);
     } finally {
       clearInterval(insistAgain);
@@ -220,7 +220,7 @@ describe("a program that stays until it should end", () => {
 });
 
 describe("running", () => {
-  test("the caller's working directory and arguments reach the program, also from a bin entry by a link", async () => {
+  test("the caller's working directory and arguments reach the program, also through a symlinked bin entry", async () => {
     const elsewhere = await realpath(await mkdtemp(join(tmpdir(), "myriarch-cwd-")));
     try {
       await symlink(join(clone, "scripts", "bin", "myrctl.mjs"), join(clone, "linked"));
@@ -231,7 +231,7 @@ describe("running", () => {
     }
   });
 
-  test("it ends as the program ends: by exit code, or by signal", async () => {
+  test("the launcher exits with the program's exit code or signal", async () => {
     expect(await run(["myrctl", "exit", "7"])).toMatchObject({ code: 7, signal: null });
     expect(await run(["myrctl", "die", "SIGKILL"])).toMatchObject({ code: null, signal: "SIGKILL" });
     expect(await run(["myrctl", "die", "SIGTERM"])).toMatchObject({ code: null, signal: "SIGTERM" });
@@ -241,7 +241,7 @@ describe("running", () => {
     ["TERM to the launcher is passed on", "SIGTERM", false],
     ["HUP to the launcher is passed on", "SIGHUP", false],
     ["Ctrl-C, which the terminal sends to the whole group, arrives once", "SIGINT", true],
-  ] as const)("%s", async (_, signal, toGroup) => {
+  ] as const)("signal handling: %s", async (_, signal, toGroup) => {
     const { child, said, ended } = launch(["myrctl", "wait"], { detached: true });
     await expect.poll(() => said.out).toContain("args");
     process.kill(toGroup ? -(child.pid ?? 0) : (child.pid ?? 0), signal);
@@ -249,7 +249,7 @@ describe("running", () => {
     expect(said.out.split("\n").slice(1)).toEqual([`${signal} 1`, ""]);
   });
 
-  test("an unknown program is refused before anything is installed, with the names there are", async () => {
+  test("an unknown program is rejected before anything is installed, with a list of the valid names", async () => {
     for (const args of [["nothing-such"], ["../../etc/passwd"], []]) {
       const { code, err } = await run(args);
       expect(code).toBe(1);

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 const root = fileURLToPath(new URL("../", import.meta.url));
 const folder = join(root, "src/workflows");
 
-/** Ids in calls of `patched` and `deprecatePatch`, also by the name of a constant of the same file. */
+/** The IDs passed to `patched` and `deprecatePatch`, as literals or as constants of the same file. */
 function patchesOf(source: string): string[] {
   return Array.from(source.matchAll(/\b(?:patched|deprecatePatch)\((?:"([^"]+)"|(\w+))\)/g), ([, id, name]) => {
     const text = id ?? new RegExp(`const ${name} = "([^"]+)"`).exec(source)?.[1];

@@ -1,4 +1,7 @@
-/** `offset 0` forces a plan, and hides what a statement means. `src/store/statistics.ts` lists the alternatives. */
+/**
+ * Limits the use of `offset 0`, which forces a query plan but obscures the SQL. `src/store/statistics.ts` lists the
+ * alternatives.
+ */
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";

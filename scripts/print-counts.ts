@@ -1,7 +1,6 @@
 /**
- * Prints the failures and then the one counted line over everything that added to a counts file:
- * `print-counts.ts <file> <exit status so far>`.
- * A status other than 0 without a counted failure (a program that could not even count) is one failure.
+ * `print-counts.ts <file> <exit status so far>` prints the failures in a counts file, then the total line. A nonzero
+ * status without a recorded failure counts as one failure, since the program may have crashed before recording it.
  */
 import { countLine, readCounts } from "./testing/counts.ts";
 import { summarizeFailures } from "./testing/failures.ts";

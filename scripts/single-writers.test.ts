@@ -33,17 +33,17 @@ const RULES = [
       /import \{[^}]*\b(openOffers|openWithdrawals|openFirstInstalls)\b|import \* as \w+ from "[^"]*\/offers\.ts"/,
     examples: ['import { closeOffers, openOffers as open } from "../offer/offers.ts"'],
     files: [
-      // After `admit`.
+      // Opens offers only after `admit` has allowed them.
       "src/activities/rollout/open-offers.ts",
       // For hosts without a collector. `admit` decides before the offer is sent.
       "src/store/agent/first-installs.ts",
-      // The second part, the revert or the withdrawal of an attempt that was admitted.
+      // Opens follow-up offers of an admitted attempt: its second part, its revert or its withdrawal.
       "src/store/rollout/attempts.ts",
     ],
   },
 ];
 
-test.each(RULES)("no other module $rule", ({ pattern, examples, files }) => {
+test.each(RULES)("no module outside the allowed list $rule", ({ pattern, examples, files }) => {
   expect(examples.filter((text) => !pattern.test(text))).toEqual([]);
   const found = SOURCES.flatMap(({ file, text }) => (pattern.test(text) ? file : []));
   expect(found.toSorted()).toEqual(files);

@@ -1,5 +1,5 @@
 /**
- * Runs test tiers (docs/internals/testing.md), side by side where the cores allow it, and ends with one counted line.
+ * Runs test tiers (docs/internals/testing.md), side by side where the cores allow it, and prints the total counts last.
  * `node scripts/launch.mjs test [tier or group…] [-- argument of vitest…]`
  */
 import { mkdir, writeFile } from "node:fs/promises";
@@ -64,7 +64,7 @@ async function run(tier: Named): Promise<void> {
     // A filter may match nothing in one of several tiers, and `-t` skips tests on purpose.
     vitestArgs: isFiltered && tiers.length > 1 ? ["--passWithNoTests", ...vitestArgs] : vitestArgs,
     allowedSkips: process.env["CI"] === "true" && !isFiltered ? ALLOWED_SKIPS : undefined,
-    // Two tiers on one terminal would paint over each other, and nobody reads thousands of passed tests.
+    // With several tiers, print only failures: their live output would overwrite each other on one terminal.
     output: tiers.length > 1 ? "pipe" : "inherit",
     graceMs: GRACE_MS,
     signal: AbortSignal.any([interrupted.signal, limit.signal]),

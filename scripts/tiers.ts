@@ -3,20 +3,20 @@
 export type Tier = {
   /** Arguments of `vitest run`, or a Node.js program that records its own counts. */
   run: { vitest: readonly string[] } | { program: readonly string[] };
-  /** About how many cores it keeps busy. Tiers run side by side while their sum fits into `CAPACITY`. */
+  /** Roughly how many cores the tier keeps busy. Tiers run side by side while their sum fits into `CAPACITY`. */
   load: number;
-  /** Its temporary files are kept in memory where the machine allows it. */
+  /** Keeps the tier's temporary files in memory, if the machine allows it. */
   inMemory?: boolean;
   /** A Node.js program that takes the tier's command as its arguments and runs it. */
   wrapper?: string;
 };
 
-/** A little more than the two cores that the times are measured on, since every tier also waits. */
+/** In cores. Slightly more than the two of the reference machine, because every tier spends time waiting. */
 export const CAPACITY = 2.5;
 
 /**
- * Files of the first three projects that kill processes, restart, reset or upgrade servers, package, or work at full scale. `npm test` leaves
- * them to `npm run test:system`.
+ * Unit, workflow and integration test files that kill processes, restart, reset or upgrade servers, package, or work at
+ * full scale. `npm test` leaves them to `npm run test:system`.
  */
 export const SYSTEM_FILES = {
   unit: [
@@ -87,7 +87,7 @@ export const SYSTEM_FILES = {
 } as const satisfies Record<string, readonly string[]>;
 
 /**
- * Long proofs of installation, packaging and operation, which do not fit into CI's time. `npm run test:slow` runs them.
+ * Long tests of installation, packaging and operation, which do not fit into CI's time. `npm run test:slow` runs them.
  * Tests of the rollout guarantees and of compatibility, and the only test of a ledger row, do not belong here.
  */
 export const SLOW_FILES = {
@@ -127,10 +127,13 @@ export const SLOW_FILES = {
 const project = (name: string, load: number, ...args: string[]): Tier => ({
   run: { vitest: ["--project", name, ...args] },
   load,
-  // The others pack or mount large files.
+  // The other projects pack or mount large files, so they use the disk.
   inMemory: ["unit", "workflow", "integration", "model"].includes(name),
 });
-/** The whole project, so that a file can be named without knowing its tier, and its parts. `core` is the rest. */
+/**
+ * Defines the tiers `NAME-system`, `NAME-slow` and `NAME-core` (the remaining files). The tier `NAME` has all of them,
+ * so that a file can be run without knowing its part.
+ */
 function split(name: string, load: number): Record<string, Tier> {
   const lists: Record<string, Readonly<Record<string, readonly string[]>>> = { system: SYSTEM_FILES, slow: SLOW_FILES };
   const parts = Object.entries(lists).flatMap(([part, { [name]: files }]) => (files ? [{ part, files }] : []));

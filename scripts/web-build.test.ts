@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ensureWebBuilt } from "../src/embedded/web-build.mjs";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
-/** Stands for the build: notes that it ran, and leaves a stamp of the sources as the build does. */
+/** A fake build script. It records that it ran, and writes the source stamp as the real build does. */
 const BUILD = `
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { sourcesOf } from "../src/embedded/web-build.mjs";
@@ -34,7 +34,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(clone, { recursive: true, force: true }));
 
-describe("the build of the pages", () => {
+describe("the web UI build", () => {
   it("runs once for several starts, and not again until a source changes", async () => {
     expect(await Promise.all([ensureWebBuilt(clone), ensureWebBuilt(clone), ensureWebBuilt(clone)])).toEqual([
       true,
@@ -51,18 +51,18 @@ describe("the build of the pages", () => {
     await ensureWebBuilt(clone);
     expect(await builds()).toBe(2);
   });
-  it("that fails says so, and is tried again at the next start", async () => {
+  it("reports a failure, and is retried at the next start", async () => {
     await writeFile(join(clone, "scripts", "build-web.ts"), "process.exitCode = 1;");
     expect(await ensureWebBuilt(clone)).toBe(false);
     await writeFile(join(clone, "scripts", "build-web.ts"), BUILD);
     expect(await ensureWebBuilt(clone)).toBe(true);
   });
-  it("is not tried where the tools for it are not installed", async () => {
+  it("is skipped if Vite is not installed", async () => {
     await rm(join(clone, "node_modules", "vite"), { recursive: true });
     expect(await ensureWebBuilt(clone)).toBe(false);
     expect(await builds()).toBe(0);
   });
-  it("is what it is where only a build was installed", async () => {
+  it("succeeds without sources only if web/dist already exists", async () => {
     await rm(join(clone, "web", "src"), { recursive: true });
     expect(await ensureWebBuilt(clone)).toBe(false);
     await mkdir(join(clone, "web", "dist"));

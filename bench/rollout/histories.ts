@@ -1,11 +1,11 @@
-/** The size of the histories of the benchmark's rollout and its waves. */
+/** The size of the Temporal workflow histories of the benchmark's rollout and its waves. */
 import { Client, Connection } from "@temporalio/client";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import { atMost, type Figure } from "../report.ts";
 
 const print = (figure: Figure): void => console.log(JSON.stringify(figure));
 
-/** Resolves with the events of the longest. */
+/** Returns the number of events in the longest history. */
 export async function reportHistories(at: Stage, what: string): Promise<number> {
   const connection = await Connection.connect({ address: at.services.temporalAddress });
   const client = new Client({ connection });

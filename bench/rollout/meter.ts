@@ -5,13 +5,13 @@ import type { Db } from "../../src/store/database.ts";
 
 export type Cost = {
   cpuMs: Map<string, number>;
-  /** Table rows of sequential scans, and index entries. */
+  /** Rows read by sequential scans, plus index entries read. */
   rowsRead: number;
   rowsWritten: number;
   walBytes: number;
 };
 
-/** By command line; the first match wins. A process without a match counts for its parent. */
+/** Classifies processes by command line. The first match wins, and an unmatched process counts toward its parent. */
 const PROCESSES: readonly [name: string, commandLine: RegExp][] = [
   ["API", /--roles\0api/],
   ["worker", /--roles\0worker/],
@@ -93,7 +93,7 @@ async function printStatements(db: Db): Promise<void> {
 
 type Process = { pid: number; parent: number; ms: number; commandLine: string };
 
-/** CPU of this process's descendants, with that of their children that have exited. */
+/** CPU milliseconds of this process's descendants by name, including their children that have exited. */
 function readCpu(): Map<string, number> {
   const all = readdirSync("/proc").flatMap((entry) => (/^\d+$/.test(entry) ? readProcess(Number(entry)) : []));
   const children = Map.groupBy(all, ({ parent }) => parent);
@@ -117,7 +117,7 @@ function readProcess(pid: number): Process[] {
     const ms = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) * MS_PER_TICK;
     return [{ pid, parent: Number(fields[1]), ms, commandLine: readFileSync(`/proc/${pid}/cmdline`, "utf8") }];
   } catch {
-    // It has exited.
+    // The process has exited.
     return [];
   }
 }

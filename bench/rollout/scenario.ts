@@ -15,19 +15,19 @@ import { openPool, type Pool } from "../../src/store/database.ts";
 import { atMostTimes } from "../report.ts";
 import { POSTGRES_SETTINGS, serverCpuMs, startMeter, type Cost } from "./meter.ts";
 
-/** Five steps of an attempt, one of which waits as long again for the collector to come up: a host answers in 2 s. */
+/** An attempt has five steps, plus one step's time for the collector to start. An update therefore takes 2 s. */
 const STEPS = 6;
 export const STEP_MS = 333;
 const HOST_MS = STEPS * STEP_MS;
 const HEALTH_WAIT_MS = 2_000;
 const SHARES = [1, 10, 50, 100];
 const CAP_SHARE = 10;
-/** Two connections of a host, and what else a process has open. */
+/** Each host has two connections. `OTHER_FILES` is the reserve for a process's other open files. */
 const FILES_PER_HOST = 2;
 const OTHER_FILES = 200;
-/** Hosts per second, two connections each: below what the server lets in (`agents.acceptRate`, 200). */
+/** Hosts per second, two connections each: below the server's limit (`agents.acceptRate`, 200). */
 export const CONNECTS = 80;
-/** As often as the page of one operator reads it: whoever asks more often measures himself. */
+/** Polls as often as one operator's web UI does. Faster polling would distort the measurement. */
 const PATIENTLY = { withinMs: 30 * 60_000, againMs: 1_000 };
 export const [OLD_VERSION, NEW_VERSION] = ["0.161.0", "0.162.0"];
 
@@ -54,7 +54,7 @@ export type Bench = { stage: Stage; api: TourApi; db: Pool; hosts: number };
 
 export const sizesOr = (sizes: number[]): number[] => process.env["BENCH_HOSTS"]?.split(",").map(Number) ?? sizes;
 
-/** As many as this machine lets `processes` processes hold connections of. */
+/** Caps `size` at the number of hosts that the open file limit allows for `processes` processes. */
 export function hostsFor(size: number, processes = 1): number {
   const most = Math.floor((openFilesLimit() - OTHER_FILES) / FILES_PER_HOST) * processes;
   if (size <= most) return size;
@@ -62,14 +62,14 @@ export function hostsFor(size: number, processes = 1): number {
   return most;
 }
 
-/** Runs `work` on a new installation, whose hosts it starts itself. */
+/** Runs `work` on a new installation. `work` must start the hosts. */
 export async function withInstallation<T>(hosts: number, work: (bench: Bench) => Promise<T>): Promise<T> {
   const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
   const stage = await openStage({
     dataDir,
     log: (line) => console.error(line),
     simulated: hosts,
-    // The default of a production server. `push` asks for the fetch.
+    // The production default. `push` triggers the fetch explicitly.
     pollInterval: "60s",
     postgresSettings: POSTGRES_SETTINGS,
     ...(process.env["MYRIARCH_POSTGRES_BIN"] && { postgresMajor: "any" as const }),
@@ -149,7 +149,7 @@ export async function timeRollback({ api, db }: Bench): Promise<number> {
   return Number(await readSent()) - askedMs;
 }
 
-/** Of each rollout, from its plan or the start of its first wave to its end, in milliseconds. Shortest first. */
+/** Each rollout's duration in milliseconds, from its creation or the start of its first wave. Shortest first. */
 export async function readWallTimes(db: Pool, from: "created_at" | "started_at"): Promise<number[]> {
   const { rows } = await db.query<{ ms: number }>(
     `select extract(epoch from finished_at - ${from})::float8 * 1000 as ms from rollouts where n > 0 order by 1`,

@@ -1,4 +1,4 @@
-/** What an execution costs when there is nothing to do: real nodes with one disk each, over loopback, in this process. */
+/** The cost of a replication run that has nothing to do. Uses in-process depots with one disk each, over loopback. */
 import { readWantedSet } from "../../src/store/depot/depots.ts";
 import { startDepotProxy, type DepotProxy } from "../../test/support/fakes/depot-proxy.ts";
 import { sha256Of, type Executed, type ReplicationWorld } from "../../test/support/worlds/replication-world.ts";
@@ -6,7 +6,7 @@ import { PATIENCE_MS, startNearNode, type NearNode } from "./near-node.ts";
 import { inOwnWorld, type Servers } from "./stage.ts";
 
 export const IDLE = { nodes: 50, artifacts: 2_000 } as const;
-/** `wireBytes`: both directions, heads included. `largestMessageBytes`: of the inputs and results of its activities. */
+/** `wireBytes` counts both directions, with headers. `largestMessageBytes` is the largest activity input or result. */
 export type IdleCost = { did: Executed["did"]; requests: number; wireBytes: number; largestMessageBytes: number };
 type Node = { depot: NearNode; proxy: DepotProxy };
 
@@ -41,7 +41,7 @@ async function fill(world: ReplicationWorld, nodes: readonly Node[]): Promise<vo
      from unnest($1::text[], $2::int[]) with ordinality as c (sha256, size, n)`,
     [[...files.keys()], contents.map((bytes) => bytes.length)],
   );
-  // the nodes have no file yet, so they take their first configuration
+  // The depots have no files yet, so they accept their first configuration.
   const wanted = await readWantedSet(world.pool);
   const peers = nodes.map(({ depot }) => depot.url);
   for (const { depot } of nodes) {
@@ -49,7 +49,7 @@ async function fill(world: ReplicationWorld, nodes: readonly Node[]): Promise<vo
     for (const [sha256, bytes] of files)
       await (await depot.fs.create(`${depot.folders[0]}/artifacts/${sha256}`)).append(bytes);
   }
-  await world.execute(); // the first one tells the nodes what is held, and finds all of it
+  await world.execute(); // the first run sends the pins and records the existing copies
 }
 
 /** On a busy machine Temporal retries an activity, which repeats its requests. */

@@ -1,4 +1,4 @@
-/** A real node in this process, on disks in memory, with its control listener on loopback. No timer makes it scrub or reconcile. */
+/** An in-process depot with in-memory disks and a control listener on loopback. It has no scrub or reconcile timers. */
 import { createDepotClient, type DepotClient } from "../../src/depot/client.ts";
 import type { ReadSource } from "../../src/depot/transfer/read-source.ts";
 import type { DepotFs } from "../../src/depot/disk/files.ts";
@@ -13,7 +13,7 @@ export const PATIENCE_MS = 120_000;
 export type NearNode = TestNode & {
   url: string;
   disks: ForgetfulDisks;
-  /** The node's own file system, to write behind its back. */
+  /** The depot's file system, for writing files without going through the depot. */
   fs: DepotFs;
   client: DepotClient;
   close: () => Promise<void>;

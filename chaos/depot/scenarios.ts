@@ -34,7 +34,7 @@ const seededRandom = (seed: number): Dice => {
   return (count) => Math.floor(chance() * count);
 };
 
-/** One execution must replicate everything, and the second must empty staging. */
+/** The first replication run must copy everything, and the second must empty the staging folder. */
 async function replicate(stage: Stage, seed: number): Promise<Counted> {
   const { scale } = stage;
   await stage.fresh(`replicate ${seed}`);
@@ -51,7 +51,9 @@ async function replicate(stage: Stage, seed: number): Promise<Counted> {
   };
 }
 
-/** A copy may be asked for again when its source is busy, which moves no bytes; what moved is counted above. */
+/**
+ * Asserts that no depot received an upload twice. Copy requests are exempt: they may repeat while the source is busy.
+ */
 function demandPutOnce(stage: Stage): void {
   for (const { nodeId, control } of stage.nodes) {
     const puts = control.passed.flatMap(({ method, path, sent }) =>
@@ -61,7 +63,7 @@ function demandPutOnce(stage: Stage): void {
   }
 }
 
-/** One put of each artifact is cut at a random byte. */
+/** Interrupts one upload of each artifact at a random byte. */
 async function cuts(stage: Stage, seed: number): Promise<Counted> {
   const dice = seededRandom(seed);
   await stage.fresh(`cuts ${seed}`);
@@ -89,7 +91,7 @@ async function cuts(stage: Stage, seed: number): Promise<Counted> {
   };
 }
 
-/** A disk is replaced by an empty one: its sibling fills it. */
+/** Replaces a disk with an empty one. The depot must refill it from its other disk. */
 async function disk(stage: Stage, seed: number): Promise<Counted> {
   await settled(stage, seed);
   const dice = seededRandom(seed);
@@ -110,7 +112,7 @@ async function disk(stage: Stage, seed: number): Promise<Counted> {
   return { "disks replaced": 1, "network bytes": stage.sentBytes() + stage.copiedBytes() };
 }
 
-/** Nodes that refuse and nodes that hang cost an execution one probe. */
+/** A replication run must send only one probe to each depot that is down or hangs. */
 async function dead(stage: Stage, seed: number): Promise<Counted> {
   const dice = seededRandom(seed);
   await stage.fresh(`dead ${seed}`);
@@ -136,7 +138,7 @@ async function dead(stage: Stage, seed: number): Promise<Counted> {
   return { "dead nodes": count };
 }
 
-/** Nodes are killed in the middle of their transfers, execution after execution, until the run has had all its kills. */
+/** Kills depots during transfers, over as many replication runs as it takes to reach the planned number of kills. */
 async function kill(stage: Stage, seed: number): Promise<Counted> {
   const dice = seededRandom(seed);
   const transfers = stage.scale.artifacts * stage.scale.nodes;
@@ -190,7 +192,9 @@ async function executeUnderKills(stage: Stage, killAfterMs: () => number | undef
   }
 }
 
-/** Nothing is lost, and in the end every disk has everything: from a peer, or from its sibling. */
+/**
+ * Asserts that no artifact is lost, and that every disk is eventually refilled from a peer or the depot's other disk.
+ */
 async function demandHealed(stage: Stage, what: string): Promise<void> {
   await settle(stage);
   await stage.until(`${what}: both disks of each node`, async () => {
@@ -250,14 +254,14 @@ async function scrubbed(stage: Stage, { nodeId, depot }: StageNode): Promise<num
   }
 }
 
-/** Two controllers, one behind the other, and all faults of a node's disks and processes. */
+/** Runs random schedules with two controllers, one of them stale, and with every kind of disk and process fault. */
 async function controllers(_stage: Stage, seed: number): Promise<Counted> {
   const broken = await runSchedules(seed * SCHEDULES_PER_RUN, SCHEDULES_PER_RUN);
   demand(broken.length === 0, JSON.stringify(broken[0]));
   return { schedules: SCHEDULES_PER_RUN };
 }
 
-/** The schedules prove something only if they catch a store that checks and unlinks in two steps. */
+/** Tests the schedules themselves: they must catch a deliberately broken store that checks and unlinks in two steps. */
 async function nonAtomic(): Promise<Counted> {
   const broken = await runSchedules(1, SCHEDULES_PER_RUN, { unlocked: true, calm: true });
   demand(broken.length > 0, "no schedule caught the wrong store");

@@ -1,7 +1,7 @@
 /**
- * Full replication on many seeds, each with other zones, contents and another plan. Workflow, activities, database and nodes
- * are the real ones, but the nodes live in this process on disks in memory, and bytes pass without HTTP: between processes a
- * hundred seeds take an hour. `replicate` demands the same of processes.
+ * Full replication for many seeds, each with different zones, contents and plan. The workflow, activities and database
+ * are real. The depots run in this process, with in-memory disks and no HTTP transfers, because 100 seeds would take an
+ * hour with separate processes. The `replicate` scenario makes the same checks with processes.
  */
 import { Readable } from "node:stream";
 import type { DepotClient } from "../../src/depot/client.ts";
@@ -83,7 +83,7 @@ async function replicate(
   await demandRelease(world, scale);
 }
 
-/** Configurations and lists go over its control listener; transfers are calls. */
+/** A client that sends configurations and listings over HTTP, but makes transfers as direct method calls. */
 const clientOf = ({ client, node }: NearNode): DepotClient => ({
   ...client,
   put: (sha256, fence, size, body, offset = 0) => node.put(sha256, fence, size - offset, body, offset),

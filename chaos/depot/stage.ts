@@ -1,4 +1,6 @@
-/** Depot processes behind proxies that count and cut, and the controller that replicates to them, for many runs in turn. */
+/**
+ * Depot processes behind proxies that count bytes and interrupt transfers, plus their controller. Reused across runs.
+ */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -30,7 +32,7 @@ export class Stage {
   readonly scale: Scale;
   readonly world: ReplicationWorld;
   readonly nodes: readonly StageNode[];
-  /** Digests that are wanted now. */
+  /** Digests of the currently desired artifacts. */
   wanted: string[] = [];
   private readonly removeDepots: () => Promise<void>;
 
@@ -48,7 +50,7 @@ export class Stage {
     this.removeDepots = removeDepots;
   }
 
-  /** `patienceMs`: for runs in which no node hangs. */
+  /** Pass `patienceMs` to lengthen the request timeouts, but only for runs in which no depot hangs. */
   static async open(servers: Servers, scale: Scale, patienceMs?: number): Promise<Stage> {
     const group = await startDepots(scale.nodes, SETTINGS);
     const world = await createReplicationWorld({ ...servers, minCopies: MIN_COPIES, patienceMs });
@@ -90,7 +92,7 @@ export class Stage {
 
   /** Bytes that the control plane sent. */
   sentBytes = (): number => sum(this.requests("control", "PUT", "/artifacts/").map(({ sent }) => sent));
-  /** Bytes that nodes took from each other. */
+  /** Bytes that depots copied from each other. */
   copiedBytes = (): number => sum(this.requests("read", "GET", "/artifact/").map(({ received }) => received));
   requests = (listener: "control" | "read", method: string, prefix: string): Passed[] =>
     this.nodes.flatMap((node) =>
@@ -108,7 +110,7 @@ export class Stage {
       }
   }
 
-  /** Waits until disks heal themselves. */
+  /** Polls until the condition is true. Throws a `Breach` on timeout. */
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
     for (const end = performance.now() + SETTLE_MS; performance.now() < end; await delay(100))
       if (await holds()) return;
@@ -116,11 +118,11 @@ export class Stage {
   }
 }
 
-/** Other bytes for each name. */
+/** Generates artifact contents that differ for each `name`. */
 export const contentsOf = (name: string, { artifacts, bytes }: Scale): Buffer[] =>
   Array.from({ length: artifacts }, (_, i) => Buffer.alloc(bytes, `${name}/${i}/`));
 
-/** For a run with nodes of its own: a controller on an empty database, both gone afterwards. */
+/** Runs `work` with a temporary controller and an empty database, for scenarios that start their own depots. */
 export async function inOwnWorld<T>(
   { databaseUrl, temporalAddress }: Omit<Servers, "pool">,
   given: Pick<Given, "patienceMs" | "depots">,
@@ -144,7 +146,7 @@ export async function inOwnWorld<T>(
   }
 }
 
-/** The control plane `sent` three times the size, and each other node `copied` each artifact once, whatever disks it has. */
+/** Asserts that the server uploaded each artifact three times, and that every other depot copied it exactly once. */
 export function demandOneExecution(
   { did }: Executed,
   { sent, copied }: { sent: number; copied: number },
@@ -160,7 +162,9 @@ export function demandOneExecution(
   demand(did.bytes === scale.nodes * size, `nodes took ${did.bytes / size} × size`);
 }
 
-/** What was staged is there after the first execution; the second moves nothing and releases all of it. */
+/**
+ * Asserts that staged files survive the first replication run, and that the second transfers nothing and releases them.
+ */
 export async function demandRelease(world: ReplicationWorld, scale: Scale): Promise<void> {
   demand(
     (await world.staged()).length === scale.artifacts,

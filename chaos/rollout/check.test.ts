@@ -17,7 +17,7 @@ const round = (change: Partial<Round> = {}): Round => ({
   ...change,
 });
 
-/** A host that is updated from `at` on: offered, stopped, up again and healthy after half a second. */
+/** The journal of a successful update that starts at `at` and takes 500 ms. */
 const update = (host: string, at: number, version = TO): JournalEntry[] => {
   const events: [number, HostEvent][] = [
     [0, { what: "offer", version }],
@@ -113,13 +113,13 @@ describe("the checker of a rollout", () => {
   });
 });
 
-describe("what a round expects of its hosts", () => {
+describe("the expected changes of a round", () => {
   const state = (host: string, version: string, config: number, isSick = false) => ({ host, version, config, isSick });
   const goal = { version: "0.162.0", config: 1 };
-  it("is nothing for hosts that are up to date", () => {
+  it("are empty for hosts that are up to date", () => {
     expect(expectedOf([state("a", "0.162.0", 1)], goal)).toEqual([]);
   });
-  it("is one configuration after a good upgrade, none after a failed one, and two for a failed downgrade", () => {
+  it("include one configuration after a successful upgrade, none after a failed one, and two for a failed downgrade", () => {
     expect(
       expectedOf([state("a", "0.161.0", 0), state("b", "0.161.0", 0, true), state("c", "0.163.0", 0, true)], goal),
     ).toEqual([

@@ -8,9 +8,9 @@ import type { JournalEntry } from "../../src/sim/journal.ts";
 export type Expected = {
   host: string;
   attempts: 0 | 1;
-  /** It cannot come up with the new version, and rolls back. */
+  /** True if the host cannot start the new version, and so rolls back. */
   fails: boolean;
-  /** Configurations that it gets: the new one, and after a failure perhaps the one before. */
+  /** How many configurations the host receives: the new one, and possibly the previous one after a failure. */
   configs: number;
 };
 export type Pause = {

@@ -1,4 +1,6 @@
-/** `chaos rollout` and `chaos system`: rounds of a rollout under kill -9 and controls; says what it counted. */
+/**
+ * `chaos rollout` and `chaos system`: run rollouts while killing processes and sending controls, then print a summary.
+ */
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

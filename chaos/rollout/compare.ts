@@ -7,7 +7,7 @@ import { aboutWaves, spansOf, type Round } from "./check.ts";
 import type { Goal } from "./plan.ts";
 import { FLEET, type Stage } from "./stage.ts";
 
-/** Rollouts of a change, not the standing catch-up. */
+/** Lists the rollouts, without the catch-up. */
 export const rolloutsOf = async ({ api }: Stage) => (await api.rollouts()).filter(({ kind }) => kind === "change");
 
 /** Returns one message per mismatch. */
@@ -94,7 +94,7 @@ function aboutRealTarget(story: HostStory, targets: readonly Target[], goal: Goa
   return isTrue ? [] : [`the target ${story.host} is ${phase} (${why})`];
 }
 
-/** Nothing is left open, and no workflow failed or waits. */
+/** After the rollout, no offer may be open and the fleet must not be blocked. */
 async function aboutRest({ pool, api }: Stage, n: number): Promise<string[]> {
   const { rows } = await pool.query<{ host: string }>("select host from offers where closed_at is null");
   const held = (await api.fleet(FLEET))?.held;

@@ -1,4 +1,7 @@
-/** The server side of a stage: PostgreSQL, Temporal, depots, API and worker, each kept up, with or without links between them. */
+/**
+ * The server side of a stage: PostgreSQL, Temporal, depots, API and worker, each restarted when it exits. Links can
+ * inject network faults.
+ */
 import { join } from "node:path";
 import { openDataFolder, type DataFolder } from "../../src/embedded/data-folder.ts";
 import { buildDemoMirror } from "../../src/demo/host/archives.ts";
@@ -34,7 +37,7 @@ export type Installation = {
 type Options = {
   dataDir: string;
   depots: number;
-  /** With the cache, hardly any download meets a killed depot and has to fail over. */
+  /** Enables the download cache. With it, few downloads hit a killed depot, so failover is rarely tested. */
   cachesDownloads: boolean;
   links: Links | undefined;
   closers: Closers;
@@ -87,7 +90,7 @@ export async function install(options: Options): Promise<Installation> {
 const over = async ({ links }: Options, link: LinkName, address: string): Promise<string> =>
   links === undefined ? address : links[link].over(address);
 
-/** A server that is down must find its port free again. */
+/** Uses ports below the ephemeral range, so that a killed server finds its port free when it restarts. */
 async function takePorts({ ports }: DataFolder): Promise<void> {
   const depots = DEPOTS.flatMap((depot) => [`${depot}-control`, `${depot}-read`]);
   for (const name of ["postgres", "temporal", "temporal-ui", "server", "metrics", ...depots])

@@ -1,4 +1,4 @@
-/** An operator who asks again with the same key until the server answers. */
+/** Sends an operator's requests, retrying with the same idempotency key until the server responds. */
 import { randomUUID } from "node:crypto";
 import { sleep } from "./run.ts";
 import { FLEET, type Stage } from "./stage.ts";
@@ -7,7 +7,7 @@ const TIMEOUT_MS = 15_000;
 const AGAIN_MS = 200;
 
 type Server = Pick<Stage, "api" | "credentials">;
-/** `refused`: the rollout is over, or the control does not fit it any more. */
+/** `refused` is HTTP 409: the rollout has ended, or the control no longer applies to its state. */
 export type Answer = { outcome: "taken" | "refused"; at: number };
 
 export const control = (

@@ -4,7 +4,7 @@ import type { Expected } from "./check.ts";
 import { VICTIMS, type Victim } from "./servers.ts";
 
 export const VERSIONS = ["0.161.0", "0.162.0"] as const;
-/** Where a configuration has the attribute whose value is its number. */
+/** The YAML path of the attribute that carries a configuration's number. */
 export const CONFIG_NUMBER = ["processors", "resource", "attributes", 2] as const;
 
 export type Scale = { hosts: number; cap: number };
@@ -37,7 +37,7 @@ export const waveEndsOf = (targets: number): number[] => [
   ...UP_TO.map((percent) => Math.ceil((targets * percent) / 100)),
 ];
 
-/** Times count from the moment that the rollout is there. */
+/** The plan's times are relative to the rollout's creation. */
 export function planRound(seed: number, { hosts, cap }: Scale): Plan {
   const { between, pick } = seededRandom(seed, "round");
   const changes = pick(["version", "version", "config", "both"] as const);
@@ -60,7 +60,9 @@ export function planRound(seed: number, { hosts, cap }: Scale): Plan {
 export type HostState = { host: string; version: string; config: number; isSick: boolean };
 export type Goal = { version: string; config: number };
 
-/** Hosts that the commit changes something for. A sick one rolls every other version back, and the configuration with it. */
+/**
+ * The expected changes on each affected host. A sick host rolls back any new version, and the configuration with it.
+ */
 export function expectedOf(states: readonly HostState[], goal: Goal): Expected[] {
   return states.flatMap(({ host, version, config, isSick }): Expected[] => {
     const [moves, configures] = [version !== goal.version, config !== goal.config];

@@ -11,14 +11,14 @@ import { expectedOf, planRound, VERSIONS, waveEndsOf, type Goal, type HostState,
 import { createQueue, sleep, type Queue, type Run } from "./run.ts";
 import { FLEET, HEALTH_WAIT_MS, SICK, writeGoal, type Stage } from "./stage.ts";
 
-/** Beyond the time that the rollout needs without any fault. */
+/** Extra time allowed for a rollout, on top of its duration without faults. */
 const PATIENCE_MS = 240_000;
 const SHOWN = 12;
 const POLL_MS = 1_000;
 
 const NO_FAULTS: SystemPlan = { faults: [], outage: undefined, freezes: [], commitsAtMs: [] };
 
-/** Resolves with the number of hosts that began an update. Throws a `Breach` that says everything that does not hold. */
+/** Resolves with the number of hosts that began an update. Throws a `Breach` that lists the violations. */
 export async function runRound(stage: Stage, seed: number, note: Run["note"]): Promise<number> {
   const plan = planRound(seed, stage.scale);
   const { faults, outage, ...others } = stage.part === "system" ? planSystem(seed, plan.usualMs) : NO_FAULTS;
@@ -126,8 +126,8 @@ async function pauseAndResume(
 }
 
 /**
- * Resumes a rollout that is held because every host of its wave failed: the canary may be a sick host, or one that was hit.
- * Any other hold for lack of evidence must lift by itself.
+ * Resumes a rollout that is held because every host of its wave failed: the canary may be a sick host, or one that was
+ * killed. Any other `no_evidence` hold must clear automatically.
  */
 async function overrideFailedWaves({ stage, note, signal }: Run, n: number, oneAtATime: Queue): Promise<void> {
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {
@@ -141,7 +141,7 @@ async function overrideFailedWaves({ stage, note, signal }: Run, n: number, oneA
   }
 }
 
-/** The hosts' journal by itself, then the server's rows against it. */
+/** Checks the hosts' journal, then compares the server's data with it. Returns the number of targets. */
 async function examine(
   stage: Stage,
   n: number,
@@ -156,7 +156,7 @@ async function examine(
   const round: Round = { ...policy, version: goal.version, expected, pauses, realSpans };
   const isBack = (): boolean => stage.simulation.counts().connected === stage.scale.hosts;
   await stage.until("every host is connected", async () => isBack());
-  // What was killed in the last moment is not back yet.
+  // A process that was killed at the very end may still be restarting.
   await stage.until("the server is ready", async () => (await fetch(`${stage.api.url}/readyz`)).ok);
   const head = await stage.repository.head();
   const applied = async () =>

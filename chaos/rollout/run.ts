@@ -8,9 +8,9 @@ export type Run = {
   since: number;
   /** Aborted when the rollout has ended. */
   signal: AbortSignal;
-  /** Counts `what`, and writes it into the story of the round. */
+  /** Counts the event `what`, and adds it to the timeline that is printed if the round fails. */
   note: (what: string, detail?: string) => void;
-  /** When something was killed on a demo host, by its name. */
+  /** When a process was killed on a demo host, keyed by host name. */
   killedAt: Map<string, number>;
 };
 

@@ -1,4 +1,4 @@
-/** Processes that are killed and come back: PostgreSQL, Temporal, the API, the worker. */
+/** Kills and restarts PostgreSQL, Temporal, the API and the worker. */
 import { setTimeout as delay } from "node:timers/promises";
 import { startChild, type Child } from "../../src/embedded/child.ts";
 import { programPath } from "../../src/embedded/program.ts";
@@ -7,9 +7,9 @@ export const VICTIMS = ["api", "worker", "temporal", "postgres"] as const;
 export type Victim = (typeof VICTIMS)[number];
 
 export type Kept = {
-  /** False when it is down already. It is started again after `outageMs`. */
+  /** Kills the process, and restarts it after `outageMs`. Returns false if it is already down. */
   kill(outageMs: number): boolean;
-  /** Starts that succeeded so far. */
+  /** The number of successful starts so far. */
   starts(): number;
   stop(): Promise<void>;
 };
@@ -18,7 +18,7 @@ type Server = { child: Child; stop(): Promise<unknown> };
 /** The restart delay after an unexpected exit. */
 const AGAIN_MS = 250;
 
-/** Resolves when the first start succeeded. From then on until `stop` every end is followed by another start. */
+/** Starts a server, and restarts it after every exit until `stop` is called. Resolves after the first start. */
 export async function keepUp(name: string, start: () => Promise<Server>, log: (line: string) => void): Promise<Kept> {
   let server: Server | undefined = await start();
   let outageMs = AGAIN_MS;

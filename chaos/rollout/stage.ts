@@ -1,4 +1,7 @@
-/** A whole installation that can be killed part by part, and a fleet of simulated hosts that write down what happens to them. */
+/**
+ * An installation whose processes can be killed individually, and simulated hosts that record their events in a
+ * journal.
+ */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Credentials } from "../../src/demo/stage/credentials.ts";
@@ -18,7 +21,7 @@ import { CONFIG_NUMBER, seededRandom, VERSIONS, type Goal, type Scale } from "./
 export const FLEET = "demo";
 /** The duration of each update step, and of a collector start. */
 const STEP_MS = 100;
-/** Hosts that cannot come up with another version. */
+/** The share of hosts on which every new version fails to start. */
 const SICK_SHARE = "2%";
 export const SICK = "sick";
 const SETTLE_MS = 300_000;
@@ -37,7 +40,7 @@ export type Stage = Installation & {
   configs: Map<string, number>;
   /** The simulated hosts' events since a round last cleared them. */
   journal: JournalEntry[];
-  /** Asks again until it holds; servers may be down meanwhile. */
+  /** Polls until `look` returns true. Tolerates servers that are down in the meantime. */
   until(what: string, look: () => Promise<boolean>, withinMs?: number): Promise<void>;
   close(): Promise<void>;
 };
@@ -49,7 +52,7 @@ const { until } = createFacts(
 const settled: Stage["until"] = async (what, look, withinMs = SETTLE_MS) =>
   void (await until(what, look, { withinMs }));
 
-/** Everything runs, every host has a configuration and the first version afterwards. */
+/** Starts everything, and waits until every host runs the first version and has a configuration. */
 export async function openStage(
   part: Part,
   dataDir: string,
@@ -159,7 +162,7 @@ const POLICY = ["policies", "chaos.yaml"] as const;
 const FLEET_FILE = ["fleets", `${FLEET}.yaml`] as const;
 const BLUEPRINT = ["blueprints", "demo.yaml"] as const;
 
-/** Writes what the fleet should have into a clone: its version, and a configuration that differs by its number. */
+/** Writes the desired version and configuration number into the Git working copy `work`. */
 export async function writeGoal(work: string, { version, config }: Goal): Promise<void> {
   await editYaml(join(work, ...FLEET_FILE), ["spec", "version", "target"], version);
   const attribute = { key: "chaos", value: String(config), action: "upsert" };

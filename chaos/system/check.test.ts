@@ -42,7 +42,7 @@ describe("the checker of a demo host", () => {
     expect(aboutRealHost(story(change), GOAL)[0]).toContain(complaint);
   });
 
-  it("counts it in flight until its health wait can be over, or until it was killed", () => {
+  it("counts a host as in flight until its health wait can end, or until it is killed", () => {
     expect(spanOf(story(), 1_000)).toEqual([{ host: "a", from: 1_000, to: 2_300 }]);
     expect(spanOf(story({ killedAt: 1_050 }), 1_000)).toEqual([{ host: "a", from: 1_000, to: 1_050 }]);
   });
@@ -66,7 +66,7 @@ describe("the checker of freezes", () => {
     ["both offers of one update", [sent(2_000), sent(3_000)], 1],
     ["another attempt of the same host", [sent(900), sent(5_000, { attempt: "1/2" })], 1],
     ["the same attempt of another host", [sent(900), sent(5_000, { host: "b" })], 1],
-  ])("evaluates %s", (_, offers, complaints) => {
+  ])("counts the violations for %s", (_, offers, complaints) => {
     expect(aboutFreezes(freezes, offers, [])).toHaveLength(complaints);
   });
 
@@ -75,9 +75,12 @@ describe("the checker of freezes", () => {
     [1_001 + UNDER_WAY_MS, 1],
     [8_999, 1],
     [9_000, 0],
-  ])("evaluates a host that begins at %i ms, whatever the server recorded", (from, complaints) => {
-    expect(aboutFreezes(freezes, [], [{ host: "a", from, to: 20_000 }])).toHaveLength(complaints);
-  });
+  ])(
+    "reports a host that begins at %i ms only if that is inside the freeze, whatever the server recorded",
+    (from, complaints) => {
+      expect(aboutFreezes(freezes, [], [{ host: "a", from, to: 20_000 }])).toHaveLength(complaints);
+    },
+  );
 });
 
 it("the same seed plans the same faults, and twenty rounds have every kind", () => {

@@ -6,13 +6,13 @@ import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
 import { UNDER_WAY_MS, type Span } from "../rollout/check.ts";
 import type { Goal } from "../rollout/plan.ts";
 
-/** A line of either log; `at` by the clock of `performance.now()`. */
+/** A line of the updater's or supervisor's log. `at` is a `performance.now()` time. */
 export type LogLine = { at: number; msg: string; version?: string; status?: string | number };
 export type HostStory = {
   host: string;
   before: Goal;
   after: Goal;
-  /** In the order of time. */
+  /** Oldest first. */
   lines: readonly LogLine[];
   /** When its updater or its supervisor was killed. */
   killedAt: number | undefined;
@@ -52,7 +52,10 @@ export function aboutRealHost(story: HostStory, goal: Goal): string[] {
   return rules.flatMap(([isBroken, complaint]) => (isBroken ? [`${host} ${complaint}`] : []));
 }
 
-/** The time in which it was surely in flight; none when it began nothing. After a kill its target may end at any moment. */
+/**
+ * When the host was certainly in flight; empty if it began no update. A kill ends the span, as the attempt may then
+ * fail.
+ */
 export function spanOf(story: HostStory, healthWaitMs: number): Span[] {
   const { host, lines, killedAt = Infinity } = story;
   const from = lines.find(isBeginning)?.at;
@@ -60,17 +63,17 @@ export function spanOf(story: HostStory, healthWaitMs: number): Span[] {
   return from === undefined ? [] : [{ host, from, to: wasHit(story) ? Math.min(to, killedAt) : to }];
 }
 
-/** From the server's answer until it was asked to lift the freeze. */
+/** A freeze, from the server's confirmation until just before the request to lift it. */
 export type Freeze = { answeredAt: number; liftedAt: number };
 /** `isExempt`: a first configuration, or part of a revert. */
 export type SentOffer = { host: string; attempt: string; at: number; isExempt: boolean };
 
-/** The server's times are whole milliseconds of another clock. */
+/** Tolerance for the server's timestamps, which come from another clock and are rounded to milliseconds. */
 const CLOCK_MS = 5;
 
 /**
- * No update starts during a freeze: exactly so by the offers that the server recorded, and by what hosts began once the
- * offers under way have arrived. The second offer of an update that has begun passes.
+ * No update may start during a freeze. The server's recorded offers are checked strictly, and the hosts' own start
+ * times with an allowance for offers in transit. The second offer of an update that has already begun is allowed.
  */
 export function aboutFreezes(
   freezes: readonly Freeze[],

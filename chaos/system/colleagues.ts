@@ -1,4 +1,4 @@
-/** What other people do during a rollout: they freeze and unfreeze, and commit unrelated changes. */
+/** Simulates other users during a rollout, who set and lift freezes and commit unrelated changes. */
 import { join } from "node:path";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import { demand } from "../breach.ts";
@@ -38,7 +38,7 @@ async function insist(stage: Stage, path: string, body: object): Promise<void> {
   demand(answer?.outcome === "taken", `POST ${path} was ${answer?.outcome ?? "not answered"}`);
 }
 
-/** Changes the fleet's description and another fleet's configuration. The rollout must go on as if nothing had happened. */
+/** Changes the fleet's description and another fleet's configuration. The rollout must not be affected. */
 export async function commitUnrelated({ stage, note, signal }: Run, commitsAtMs: readonly number[]): Promise<void> {
   const startedAt = performance.now();
   for (const atMs of commitsAtMs) {

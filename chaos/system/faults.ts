@@ -6,10 +6,10 @@ import { sleep, type Run } from "../rollout/run.ts";
 import { isBeginning } from "./check.ts";
 import type { Fault, Outage } from "./plan.ts";
 
-/** After PostgreSQL or Temporal is back. */
+/** How soon updates must resume after PostgreSQL or Temporal has restarted. */
 const RESUMES_MS = 30_000;
 
-/** Resolves when the fault has happened, or the rollout ended before its time. */
+/** Injects the fault at its planned time, unless the rollout ends first. */
 export async function inflict(run: Run, fault: Fault): Promise<void> {
   const { stage, signal } = run;
   if (fault.do === "kill on host") return killOnHost(run, fault);
@@ -51,7 +51,7 @@ export async function endure({ stage, note }: Run, { of, afterShare, forMs }: Ou
   const said = (await (await fetch(`${stage.api.url}/readyz`)).json()) as { ready: boolean; degraded: boolean };
   const isHonest = of === "postgres" ? !said.ready : said.ready && said.degraded;
   demand(isHonest, `without ${of} the server reports ${JSON.stringify(said)}`);
-  // A collector that an update restarted cannot be let in without the database.
+  // Allow for hosts in flight: a restarted collector cannot reconnect without the database.
   const { connected } = simulation.counts();
   demand(connected >= scale.hosts - scale.cap, `without ${of} only ${connected} hosts stayed connected`);
   const begunBefore = begun();

@@ -7,9 +7,9 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { pipeline, Transform } from "node:stream";
 
 export type Link = {
-  /** The same URL or `host:port`, leading over this link. */
+  /** Rewrites a URL or `host:port` so that its connections go through this link. */
   over(address: string): Promise<string>;
-  /** Every connection is closed, and so is each new one for that long. */
+  /** Closes all connections, and rejects new ones for `forMs`. */
   cut(forMs: number): void;
   /** Delays each chunk randomly for `forMs`. */
   slow(forMs: number): void;
@@ -20,7 +20,7 @@ export type Link = {
 const LATEST_MS = 200;
 const LOOPBACK = /127\.0\.0\.1:(\d+)/;
 
-/** `chance` in [0, 1) draws the delays. */
+/** `chance` returns random numbers in [0, 1), which determine the delays. */
 export function createLink(chance: () => number): Link {
   const servers: Server[] = [];
   const clients = new Set<Socket>();

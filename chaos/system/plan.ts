@@ -3,18 +3,18 @@ import { seededRandom } from "../rollout/plan.ts";
 
 export const REAL_HOSTS = ["real-1", "real-2", "real-3"] as const;
 export const DEPOTS = ["depot-1", "depot-2", "depot-3"] as const;
-/** Named by who listens: hosts reach the API, servers the others, depots each other. */
+/** Each link is named after its listener. Hosts connect to `api`, servers to the rest, and depots also to `depots`. */
 export const LINKS = ["api", "postgres", "temporal", "depots"] as const;
 export type LinkName = (typeof LINKS)[number];
 export type HostVictim = "updater" | "supervisor";
 
-/** `atMs` counts from the moment that the rollout is there, or from the end of the outage. */
+/** `atMs` is relative to the rollout's creation, or to the end of the outage if there is one. */
 export type Fault =
   | { do: "kill depot"; atMs: number; depot: string; outageMs: number }
   | { do: "cut" | "slow"; atMs: number; link: LinkName; forMs: number }
-  /** With `inUpdate`, `atMs` counts from the first thing that this host begins. */
+  /** With `inUpdate`, `atMs` is relative to the start of this host's update. */
   | { do: "kill on host"; atMs: number; host: string; victim: HostVictim; inUpdate: boolean };
-/** It begins when that share of the hosts has begun. */
+/** The outage starts once the fraction `afterShare` of the hosts has begun updating. */
 export type Outage = { of: "temporal" | "postgres"; afterShare: number; forMs: number };
 export type PlannedFreeze = { atMs: number; forMs: number; scope: "one fleet" | "all fleets" };
 export type SystemPlan = {
@@ -25,12 +25,12 @@ export type SystemPlan = {
   commitsAtMs: number[];
 };
 
-/** By the last digit of the seed: any ten rounds in a row have both. */
+/** Keyed by the seed's last digit, so any ten consecutive rounds include both outages. */
 const OUTAGES: Readonly<Record<number, Outage["of"]>> = { 3: "temporal", 8: "postgres" };
 /** The approximate duration of a demo host's update. */
 const UPDATE_MS = 6_000;
 
-/** `usualMs`: what the rollout takes without faults. */
+/** `usualMs` is the rollout's duration without faults. */
 export function planSystem(seed: number, usualMs: number): SystemPlan {
   const { between, pick } = seededRandom(seed, "system");
   const some = (most: number, one: () => Fault): Fault[] => Array.from({ length: between(1, most) }, one);

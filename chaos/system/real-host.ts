@@ -1,4 +1,6 @@
-/** A host with a real updater, a supervisor and a collector as processes: killed, started again, and read from outside. */
+/**
+ * A host whose updater, supervisor and collector are processes that can be killed. Observed through its files and logs.
+ */
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,11 +18,11 @@ import type { HostVictim } from "./plan.ts";
 
 export type RealHost = {
   name: string;
-  /** False when that process is not there at the moment. */
+  /** Returns false if that process is not running. */
   kill(victim: HostVictim): boolean;
-  /** What its disk says. */
+  /** Reads the active version and the configuration number from the host's disk. */
   state(): Promise<Goal>;
-  /** The collector answers as healthy, and no update is left half done. */
+  /** True if the collector is healthy and no update is unfinished. */
   isWell(): Promise<boolean>;
   /** The updater's and supervisor's log lines since `at`, a `performance.now()` time. */
   linesSince(at: number): Promise<LogLine[]>;
@@ -28,7 +30,7 @@ export type RealHost = {
 };
 type Options = Pick<RealHostOptions, "name" | "dataDir" | "serverUrl" | "enrollmentTokenFile" | "trustedRootFile">;
 
-/** What a service manager waits before it starts the updater again. */
+/** Simulates a service manager's delay before it restarts the updater. */
 const RESTART_MS = 1_000;
 
 export async function startRealHost(options: Options, log: (line: string) => void): Promise<RealHost> {
@@ -39,7 +41,7 @@ export async function startRealHost(options: Options, log: (line: string) => voi
   const attributes = { "demo.health_port": String(ports.collectorHealth) };
   const software = demoSoftware(VERSIONS[0]);
   const { updaterFile, paths, env } = await prepareRealHost({ ...options, folder, ports, attributes, software });
-  // A machine on which everything starts at once is slow, and the next round offers the same archive again.
+  // A long timeout, as the machine is busy. A short backoff, as the next round may offer the same archive again.
   await editYaml(updaterFile, ["update", "healthTimeout"], "120s");
   await editYaml(updaterFile, ["update", "failedRetryBackoff"], "1s");
   const program = {
@@ -69,14 +71,14 @@ export async function startRealHost(options: Options, log: (line: string) => voi
         .toSorted((a, b) => a.at - b.at),
     stop: async () => {
       await updater.stop();
-      // An updater that was down just now has left them behind.
+      // If the updater was down at that moment, its supervisor and collector are still running.
       killSupervisor();
       killByArgument(effectiveFile);
     },
   };
 }
 
-/** Kills the processes that were started with this file of the host; false when there is none. */
+/** Kills the processes that have `file` in their arguments. Returns false if there are none. */
 function killByArgument(file: string): boolean {
   const found = findProcesses((args) => args.some((arg) => arg.endsWith(file)));
   for (const { pid } of found) signalProcess(pid, "SIGKILL");

@@ -1,4 +1,4 @@
-/** `chaos updater`: lists the points of each scenario, then one run for each of them; says how they ended. */
+/** `chaos updater`: enumerates each scenario's fault points, injects faults at each point, and prints the outcomes. */
 import { availableParallelism } from "node:os";
 import { recordCounts } from "../../scripts/testing/counts.ts";
 import { seededChance } from "../../test/support/seeded-chance.ts";
@@ -92,7 +92,7 @@ function* takeWhile<T>(all: readonly T[], more: () => boolean): Generator<T> {
   }
 }
 
-/** `jobs` at a time. The first error ends it once the others are done. */
+/** Runs `work` on every item, `jobs` at a time. Rethrows the first error after all workers have finished. */
 async function inParallel<T>(jobs: number, all: Iterator<T>, work: (one: T) => Promise<void>): Promise<void> {
   const take = async (): Promise<void> => {
     for (let next = all.next(); next.done !== true; next = all.next()) await work(next.value);

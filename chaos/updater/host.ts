@@ -1,4 +1,4 @@
-/** One host in a folder, with a real updater process; and what it looks like from outside. */
+/** One host in a folder, with a real updater process. Its state is observed through its files and processes. */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -24,7 +24,7 @@ import { Session, type World } from "./world.ts";
 
 const DEADLINE_MS = 120_000;
 export type Activation = "symlink" | "copy";
-/** `healthTimeoutMs` is also the interval: a first answer other than 200 is the last one. */
+/** `healthTimeoutMs` is also the probe interval, so one response other than 200 fails the health check. */
 export type HostSettings = { activation: Activation; healthTimeoutMs: number };
 export type Ending = { code: number | null; signal: NodeJS.Signals | null };
 
@@ -33,7 +33,7 @@ export class ChaosHost {
   readonly installDir: string;
   readonly stateDir: string;
   readonly session = new Session();
-  /** Everything that its updaters wrote. */
+  /** The standard error of all updater processes of this host. */
   log = "";
   private readonly world: World;
   private readonly name: string;
@@ -103,7 +103,7 @@ export class ChaosHost {
     writeFileSync(join(this.root, "updater.yaml"), stringify(config), { mode: 0o600 });
   }
 
-  /** Starts the updater, with a fault if one is given (`record`, `kill:7`, …); answers at once. */
+  /** Starts the updater, with a fault if one is given (`record`, `kill:7`, …). Does not wait. */
   start(fault?: string, command: "run" | "recover" = "run"): void {
     this.session.forget();
     const env = {
@@ -123,7 +123,7 @@ export class ChaosHost {
     });
   }
 
-  /** Runs the command that repairs, to its end. */
+  /** Runs `myriarch-updater recover` and waits for it to exit. */
   async recover(fault?: string): Promise<Ending> {
     this.start(fault, "recover");
     await this.until("recover ends", () => false);
@@ -155,7 +155,7 @@ export class ChaosHost {
     return (await this.ended) ?? { code: null, signal: null };
   }
 
-  /** The points of the last start with a fault. */
+  /** The fault points recorded by the last updater process that was started with a fault. */
   get points(): FaultPoint[] {
     const file = join(this.root, "points");
     if (!existsSync(file)) return [];
@@ -206,7 +206,7 @@ export class ChaosHost {
     };
   }
 
-  /** Ends what is left and removes the folder. */
+  /** Kills the host's remaining processes and removes its folder. */
   async destroy(): Promise<void> {
     await this.end("SIGKILL");
     const { supervisors, collectors } = await this.processes();

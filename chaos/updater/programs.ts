@@ -1,14 +1,14 @@
 /**
- * Supervisor and collector of a host, small enough for thousands of starts: shell scripts that keep the rules which matter.
- * The collector runs what the stable path named when it began, and says so; only SIGINT makes the supervisor take its
- * collector along; killed otherwise, it leaves an orphan.
+ * Shell scripts that stand in for the supervisor and collector, cheap enough for thousands of starts. The collector
+ * writes its PID and version to the file `running`. The supervisor stops its collector only on SIGINT; any other signal
+ * leaves the collector orphaned.
  */
 export const BINARY = "otelcol-contrib";
 
-/** Put there by hand; the middle one is active at first, the oldest one is due to be pruned. */
+/** Preinstalled versions. `old` is active at first, and `oldest` is due to be pruned. */
 export const BY_HAND = { oldest: "0.159.0", old: "0.160.0" } as const;
 export const HEALTHY = "0.161.0";
-/** Starts, and its health endpoint never answers 200. */
+/** A version that starts, but never passes its health check. */
 export const UNHEALTHY = "0.161.1";
 /** Offered last, to show that a recovered host can still update. */
 export const FOLLOWING = "0.162.0";

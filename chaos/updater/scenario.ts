@@ -12,7 +12,10 @@ import type { World } from "./world.ts";
 export type ChaosWorld = Awaited<ReturnType<typeof World.open>>;
 export const OFFERED = [HEALTHY, UNHEALTHY, FOLLOWING] as const;
 
-/** `recovery…`: the fault strikes the start after a kill between activation and start; `command…`: the command `recover`. */
+/**
+ * `recovery*` and `command*` begin on a host that was killed right after activation. The fault is then injected into
+ * the next start, or into the `recover` command.
+ */
 export const KINDS = ["success", "rollback", "recovery", "recovery-back", "command", "command-back"] as const;
 export type Kind = (typeof KINDS)[number];
 export type Scenario = { name: string; kind: Kind; activation: Activation };
@@ -33,7 +36,7 @@ export class Breach extends Error {
 
 const offeredIn = ({ kind }: Scenario): string => (kind === "rollback" || kind.endsWith("-back") ? UNHEALTHY : HEALTHY);
 const isCommand = ({ kind }: Scenario): boolean => kind.startsWith("command");
-/** Whether it begins on a host that was cut off. */
+/** Whether the scenario begins on a host whose update was interrupted. */
 const isRecovery = (it: Scenario): boolean => it.kind.startsWith("recovery") || isCommand(it);
 const HEALTH_TIMEOUT_MS = 10_000;
 const ACTIVATED = {
@@ -69,7 +72,7 @@ export class Stage {
     return new ChaosHost(this.world, `${name}-${this.hosts++}`, settings, this.from);
   }
 
-  /** Every point of an undisturbed run, in order. */
+  /** Runs without a fault, and returns every fault point in order. */
   async record(): Promise<FaultPoint[]> {
     const host = this.host();
     try {
@@ -84,7 +87,7 @@ export class Stage {
     }
   }
 
-  /** One run with a fault. `reached`: whether it came to the point at all. Throws a `Breach`. */
+  /** Runs with one fault. `reached` is false if the run never got to that point. Throws a `Breach` on a violation. */
   async run(fault: Fault, point: number): Promise<{ outcome: Outcome; reached: boolean }> {
     const host = this.host();
     try {
@@ -117,7 +120,7 @@ export class Stage {
     return await endingOf(host);
   }
 
-  /** The next start has to bring the host to one version, and an update that follows has to work. */
+  /** Asserts that the next start leaves the host on one consistent version, and that a later update succeeds. */
   private async mended(host: ChaosHost, fault: Fault): Promise<Outcome> {
     const before = host.session.told?.attempt;
     // A failing disk may not store the attempt, so its reported outcome is enough.
@@ -149,7 +152,7 @@ export class Stage {
       await host.until("the following update", () => isFollowing(host.session.told?.attempt));
       const { status, error = "" } = host.session.told?.attempt ?? {};
       if (status === "succeeded") break;
-      // a machine may be too busy for two shells to start in time
+      // Retry a failed health check: a busy machine may start the two shell scripts too slowly.
       const tooSlow = tries < 4 && error.includes("health: ");
       demand(tooSlow, `the following update is ${status}: ${error}`);
       await host.end();
@@ -163,7 +166,7 @@ export class Stage {
 
 const hasEnded = (attempt: UpdateAttempt | undefined): boolean => attempt !== undefined && isOutcome(attempt.status);
 
-/** Without a fault the command repairs what it left, says so by its exit code, and leaves nothing running. */
+/** Asserts that a second `recover`, without a fault, repairs the host, exits with 0 and leaves no process running. */
 async function recoverAgain(host: ChaosHost): Promise<void> {
   const { code, signal } = await host.recover();
   demand(code === 0, `the second recover ends with ${signal ?? code}`);
@@ -221,7 +224,9 @@ async function demandOnePair(host: ChaosHost, active: string): Promise<void> {
 const SETTLE_MS = 20_000;
 const LOOK_EVERY_MS = 20;
 
-/** A supervisor that was started a moment ago still has to start its collector; nobody tells us when. */
+/**
+ * Polls until one supervisor and one collector run, because nothing signals when a new supervisor starts its collector.
+ */
 async function settled(host: ChaosHost, active: string): ReturnType<ChaosHost["processes"]> {
   for (const deadline = performance.now() + SETTLE_MS; ;) {
     const found = await host.processes();

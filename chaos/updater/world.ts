@@ -1,6 +1,6 @@
 /**
- * What every host of a run shares: signed archives over HTTP, an OpAMP server that tells hosts apart by their path, the
- * health of each host's collector, and the updater as one file, so that a start costs little.
+ * Fixtures that all hosts of a run share: an HTTP server for signed archives, an OpAMP server that identifies hosts by
+ * URL path, the collectors' health endpoints, and the updater bundled into one file for fast starts.
  */
 import { EventEmitter, once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -28,7 +28,7 @@ import {
 import { BINARY, collectorScript, UNHEALTHY } from "./programs.ts";
 import { FAULTY_UPDATER } from "../../test/support/processes/updater-scripts.ts";
 
-/** Below the longest time that the updater waits for an answer. */
+/** How long the health endpoint waits for a collector to start. Must be below the updater's probe timeout. */
 const COLLECTOR_STARTS_MS = 4_500;
 const LOOK_EVERY_MS = 10;
 const ROOT = join(import.meta.dirname, "../..");
@@ -41,7 +41,7 @@ export class Session {
 
   connected(socket: WebSocket): void {
     this.socket = socket;
-    this.state = {}; // a new process tells everything
+    this.state = {}; // a new process sends its full state
     socket.on("message", (data) => {
       const message = decodeAgentToServer(data as Buffer);
       this.state = { ...this.state, ...message };
@@ -49,14 +49,14 @@ export class Session {
       this.changed.emit("change");
     });
   }
-  /** Undefined until the process that is connected now has told its full state. */
+  /** Undefined until the currently connected updater has reported its full state. */
   get told(): { attempt: UpdateAttempt | undefined } | undefined {
     const { health, agentDescription } = this.state;
     if (health === undefined || agentDescription === undefined) return undefined;
     const component = health.componentHealthMap.get(BRAND.updateComponent);
     return { attempt: component && readUpdateComponent(component) };
   }
-  /** Nothing is known of the process that starts next. */
+  /** Clears the reported state before a new updater process starts. */
   forget(): void {
     this.state = {};
     this.socket = undefined;
@@ -92,7 +92,7 @@ export class World {
     });
   }
 
-  /** `versions` are offered later, each by a signed archive. */
+  /** Builds and serves a signed archive for each of `versions`. */
   static async open(versions: readonly string[]): Promise<World & { archiveOf: (version: string) => Archive }> {
     const authority = await openTestAuthority();
     const made = await Promise.all(
@@ -120,7 +120,7 @@ export class World {
     return join(this.folder, host);
   }
 
-  /** What a collector wrote when it began, if that process lives; undefined otherwise. */
+  /** The version of the host's running collector, or undefined if none is running. */
   runs(host: string): string | undefined {
     try {
       const [pid, version] = readFileSync(join(this.hostFolder(host), "running"), "utf8")
@@ -133,7 +133,9 @@ export class World {
       throw error;
     }
   }
-  /** Waits a while for a collector that is still starting, so that the first answer decides however busy the machine is. */
+  /**
+   * Waits a while for a collector that is still starting, so that the first probe is conclusive even on a busy machine.
+   */
   private async collectorOf(host: string): Promise<string | undefined> {
     for (const deadline = performance.now() + COLLECTOR_STARTS_MS; ; await setTimeout(LOOK_EVERY_MS)) {
       const version = this.runs(host);

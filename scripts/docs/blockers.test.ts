@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { WAITS } from "../../src/domain/rollout/admission/admit.ts";
 import { INTENTS, RULES } from "../../src/domain/rollout/blockers.ts";
 
-test("the documented table of blockers is the engine's", () => {
+test("the documented table of blockers matches the engine's rules", () => {
   const page = readFileSync(new URL("../../docs/reference/blockers.md", import.meta.url), "utf8");
   const documented = [...page.matchAll(/^\| `(\w+)` \| .+ \| (.+) \| (.+) \| (.+) \|$/gm)].map((row) => row.slice(1));
   expect(documented).toEqual(
@@ -16,7 +16,7 @@ test("the documented table of blockers is the engine's", () => {
   );
 });
 
-test("the documented waits are the engine's, in its order", () => {
+test("the documented waits match the engine's, in the same order", () => {
   const page = readFileSync(new URL("../../docs/reference/blockers.md", import.meta.url), "utf8");
   const documented = [...page.matchAll(/^\| `(\w+)` \| [^|]+ \|$/gm)].map((row) => row[1]);
   expect(documented).toEqual(Object.keys(WAITS));

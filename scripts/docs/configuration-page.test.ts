@@ -1,4 +1,7 @@
-/** docs/reference/configuration.md and docs/reference/updater-configuration.md have the keys of the code and no others, with the defaults of the code. */
+/**
+ * docs/reference/configuration.md and docs/reference/updater-configuration.md list exactly the code's keys and
+ * defaults.
+ */
 import { readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
 import { describe, expect, test } from "vitest";
@@ -12,7 +15,7 @@ import { withTables } from "../generate-configuration.ts";
 const pageOf = (name: string): string =>
   readFileSync(new URL(`../../docs/reference/${name}.md`, import.meta.url), "utf8");
 const page = pageOf("configuration");
-/** What lies on hosts has a page of its own. */
+/** The updater's keys are on a separate page. */
 const updaterPage = pageOf("updater-configuration");
 type Row = { key: string; fallback: string };
 const rowsOf = (program: string): Row[] => {
@@ -32,7 +35,7 @@ function put(tree: Tree, path: string, value: unknown): void {
   for (const key of keys) at = (at[key] ??= {}) as Tree;
   at[last] = value;
 }
-/** The required keys of a file, and with them every default that the page names. */
+/** Builds two configuration files: one with only the required keys, and one that adds every documented default. */
 function files(program: string, required: Record<string, unknown>): { least: string; withDefaults: string } {
   const least: Tree = {};
   for (const [key, value] of Object.entries(required)) put(least, key, value);
@@ -45,7 +48,7 @@ function files(program: string, required: Record<string, unknown>): { least: str
   return { least: stringify(least), withDefaults: stringify(whole) };
 }
 
-/** Paths of all leaves of settings, optional ones included: a key that the page's list lacks does not compile. */
+/** The dotted paths of all settings, including optional ones. A key missing from the lists below is a compile error. */
 type Leaves<T, Above extends string = ""> = {
   [K in keyof T & string]-?: NonNullable<T[K]> extends readonly unknown[] | string | number | boolean
     ? `${Above}${K}`
@@ -171,7 +174,7 @@ const programs = [
   {
     program: "myriarch-updater",
     keys: Object.keys(updaterKeys),
-    // one of several ways to name a service and a credential
+    // `read` adds a service and a credential, which each have alternatives and so are not marked as required.
     required: UPDATER,
     read: (text: string) =>
       parseUpdaterConfig(
@@ -190,7 +193,7 @@ describe.each(programs)("the page of $program", ({ program, keys, required, read
     ).toEqual(keys.toSorted());
   });
 
-  test("says which keys are required, and leaving out any of them is refused", () => {
+  test("marks as required exactly the keys whose absence is rejected", () => {
     const said = rowsOf(program).filter(({ fallback }) => fallback === "*required*");
     expect(said.map(({ key }) => key).toSorted()).toEqual(Object.keys(required).toSorted());
     for (const missing of Object.keys(required)) {
@@ -207,12 +210,12 @@ describe.each(programs)("the page of $program", ({ program, keys, required, read
     }
   });
 
-  test("names the defaults of the code: writing them down changes nothing", () => {
+  test("documents the code's defaults: setting them explicitly changes nothing", () => {
     const { least, withDefaults } = files(program, required);
     expect(withDefaults.length).toBeGreaterThan(least.length);
     const written = read(withDefaults);
     expect(written).toMatchObject({ ok: true });
-    // warnings have another place then
+    // Compare only the settings, because the positions of warnings differ between the two files.
     expect(written).toMatchObject({ settings: (read(least) as { settings: object }).settings });
   });
 
@@ -221,7 +224,7 @@ describe.each(programs)("the page of $program", ({ program, keys, required, read
   });
 });
 
-test("the tables are what node scripts/generate-configuration.ts writes", () => {
+test("the tables match the output of node scripts/generate-configuration.ts", () => {
   expect(page).toBe(withTables(page));
 });
 
@@ -230,6 +233,6 @@ test("the example of the updater's page is a valid file without warnings", () =>
   expect(parseUpdaterConfig(example, "updater.yaml")).toMatchObject({ ok: true, warnings: [] });
 });
 
-test("the example of an override is the variable of its key", () => {
+test("the override example names the correct environment variable for its key", () => {
   expect(page).toContain(`\`artifacts.minCopies\` is \`${variableOf("artifacts.minCopies")}\``);
 });

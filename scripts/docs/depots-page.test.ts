@@ -13,7 +13,7 @@ test("the example configuration is valid", () => {
   expect(parseDepotConfig(text, "depot.yaml")).toMatchObject({ nodeId: "depot-1", bandwidth: { out: 50 * 1024 ** 2 } });
 });
 
-test("every name is an error code or a metric", async () => {
+test("every depot_* name on the page is an error code or a metric", async () => {
   const it = await createTestNode();
   const { text } = await readMetrics(it.node);
   await it.remove();

@@ -11,7 +11,7 @@ import { anchorsOf, linksOf } from "./page-text.ts";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 
-test("the table of controls has exactly those of the code", () => {
+test("the table of controls lists exactly the controls in the code", () => {
   const sections = read("docs/guides/rollouts.md").split(/^## /m);
   const section = sections.find((text) => text.startsWith("Controls\n")) ?? "";
   const rows = Array.from(section.matchAll(/^\| `([\w-]+)` \|/gm), ([, name = ""]) => name);
@@ -54,7 +54,7 @@ test("the source files that the architecture page and the decision records name 
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
 });
 
-test("every page and heading that a release prints, or that today's sources name, exists", () => {
+test("every docs page and heading that a past release or the current source refers to exists", () => {
   const sources = globSync("{src,web/src,deploy,examples}/**/*.{ts,tsx,yaml,json,service,conf}", { cwd: root });
   const text = ["scripts/docs/released-addresses.txt", ...sources.filter((file) => !file.endsWith(".test.ts"))]
     .map(read)

@@ -51,7 +51,7 @@ test("an invariant is tested, or says what is missing", () => {
 describe.each([
   ["test/ledgers/contract.md", contract, "RGU"],
   ["test/ledgers/invariants.md", invariants, "DVFHAP"],
-])("%s", (_page, ledger, letters) => {
+])("the ledger %s", (_page, ledger, letters) => {
   test("numbers each group of rows from 1", () => {
     const groups = Map.groupBy(
       ledger.map(({ id }) => id),

@@ -1,4 +1,7 @@
-/** docs/reference/metrics.md says what the registries and the alerts say. After a change: node scripts/generate-metrics.ts */
+/**
+ * docs/reference/metrics.md matches the metric registries and the alerts. After a change: node
+ * scripts/generate-metrics.ts
+ */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { METRICS_PAGE, metricsIn, metricsPage, readAlerts } from "../generate-metrics.ts";
@@ -10,7 +13,7 @@ test("the page is what the generator writes", async () => {
   expect(readFileSync(METRICS_PAGE, "utf8")).toBe(await metricsPage());
 });
 
-test.each(alerts)("$alert leads to a heading that exists", ({ annotations: { page } }) => {
+test.each(alerts)("the alert $alert links to an existing heading", ({ annotations: { page } }) => {
   const [file = "", anchor = ""] = page.split("#");
   const headings = Array.from(readFileSync(new URL(file, ROOT), "utf8").matchAll(/^#+ (.+)$/gm), ([, title = ""]) =>
     title.toLowerCase().replaceAll(" ", "-"),
@@ -18,7 +21,7 @@ test.each(alerts)("$alert leads to a heading that exists", ({ annotations: { pag
   expect(headings).toContain(anchor);
 });
 
-test("names are found in expressions; the parts of a histogram are the histogram", () => {
+test("metricsIn finds the metric names in an expression, and maps histogram series to their histogram", () => {
   expect(
     metricsIn('sum(rate(myriarch_a_seconds_count{x="y"}[5m])) / max(depot_b) > myriarch_c_timestamp_seconds'),
   ).toEqual(["myriarch_a_seconds", "depot_b", "myriarch_c_timestamp_seconds"]);

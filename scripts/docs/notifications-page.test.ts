@@ -1,4 +1,6 @@
-/** The pages on notifications list the kinds, keys and headers that exist, and their code verifies what is sent. */
+/**
+ * The pages on notifications list the kinds, keys and headers that exist, and their sample code verifies signatures.
+ */
 import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -12,12 +14,12 @@ import { SAMPLES } from "../../test/support/rows/notification-samples.ts";
 
 const page = readFileSync(new URL("../../docs/guides/notifications.md", import.meta.url), "utf8");
 const kinds = readFileSync(new URL("../../docs/reference/notification-kinds.md", import.meta.url), "utf8");
-/** Its first YAML block is a complete server configuration. */
+/** This page's first YAML block is a complete server configuration. */
 const airGap = readFileSync(new URL("../../docs/guides/releases.md", import.meta.url), "utf8");
 const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
 
-test("each kind has its row, with the fields of its data", () => {
+test("each notification kind has a table row that lists its data fields", () => {
   const rows = Array.from(kinds.matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm), ([, kind = "", , data = ""]) => ({
     kind,
     data,
@@ -36,18 +38,18 @@ test("each receiver key is documented, and the example is valid without warnings
   expect(result).toMatchObject({ ok: true, warnings: [] });
 });
 
-test("the number of tries is true", () => {
+test("the documented number of delivery tries matches the code", () => {
   expect(page).toContain(`${MOST_TRIES} times`);
 });
 
-test("the example is what is sent", () => {
+test("the example payload matches a real notification", () => {
   const { kind, title, todo, link, data } = JSON.parse(block("json")) as Record<string, string> & { data: object };
   const told = describeNotification(kind ?? "", { ...data });
   expect({ title, todo }).toEqual({ title: told.title, todo: told.todo });
   expect(link).toBe(`https://fleet.example.com${told.path}`);
 });
 
-test("the code verifies what is signed, and nothing else", async () => {
+test("the sample code accepts a valid signature, and rejects altered, expired or unsigned requests", async () => {
   type Verify = (headers: Record<string, string>, body: string, secret: string, nowS?: number) => boolean;
   const { verify } = (await import(`data:text/javascript,${encodeURIComponent(block("js"))}`)) as { verify: Verify };
   const [id, body, time] = ["u/hook", '{"v":1}', 1_800_000_000];

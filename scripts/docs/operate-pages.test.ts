@@ -21,7 +21,7 @@ test("the minimal server configuration is valid, without a warning", () => {
 test.each([
   ["operate/authentication", { auth: { oidc: { roleClaim: "groups" } } }],
   ["operate/server", { telemetry: { workerMetricsListen: { port: 9466 } } }],
-])("it stays valid with the settings of %s", (page, settings) => {
+])("the minimal server configuration stays valid with the settings of %s", (page, settings) => {
   expect(parseServer(yamlOf("install") + yamlOf(page))).toMatchObject({ ok: true, warnings: [], settings });
 });
 

@@ -1,4 +1,4 @@
-/** What a Markdown page tells its reader to run, call and open. */
+/** Extracts the commands, API calls and links from a Markdown page. */
 
 export const PROGRAMS = ["myrctl", "myriarchd", "myriarch-depot", "myriarch-updater", "myriarch-sim"] as const;
 export type ProgramName = (typeof PROGRAMS)[number];
@@ -13,7 +13,7 @@ const STARTER = /^(?:\$|npx|node|sudo|exec|env|do|then|until|if|\w+=.*)$/;
 
 const proseOf = (page: string): string => page.replaceAll(FENCE, "");
 
-/** Every call of one of our programs: those in shell blocks, then those in sentences. */
+/** Every invocation of one of our programs, first from shell blocks and then from inline code. */
 export function commandsOf(page: string): PageCommand[] {
   const lines = Array.from(page.matchAll(FENCE))
     .filter(([, language = ""]) => SHELLS.includes(language))
@@ -40,10 +40,10 @@ function callsIn(line: string, isWhole: boolean): PageCommand[] {
   });
 }
 
-/** Whether a word stands for what the reader puts there: `FLEET/N`, `$NAME`, `<id>`, `{uid}`, `:fleet`, `…`. */
+/** Whether a word is a placeholder for the reader to replace: `FLEET/N`, `$NAME`, `<id>`, `{uid}`, `:fleet`, `…`. */
 export const isPlaceholder = (word: string): boolean => /^[A-Z][A-Z_/=:.-]*$|^:|[$<{…*]/.test(word);
 
-/** Paths of our API, with the method where one stands before it. */
+/** The API paths on a page, each with the HTTP method that precedes it, if any. */
 export const apiCallsOf = (page: string): { method: string | undefined; path: string }[] =>
   Array.from(
     page.matchAll(/(?:\b(GET|POST|PUT|PATCH|DELETE) )?(\/api\/v1\/[\w/{}<>$….*:-]*[\w}>…*])/g),
@@ -59,7 +59,7 @@ export const linksOf = (page: string): { file: string; anchor: string | undefine
     ([, file = "", anchor]) => ({ file, anchor }),
   );
 
-/** The addresses that GitHub and GitLab give to its headings. */
+/** The anchors that GitHub and GitLab generate for a page's headings. */
 export const anchorsOf = (page: string): string[] =>
   Array.from(proseOf(page).matchAll(/^#+ (.+)$/gm), ([, title = ""]) =>
     title

@@ -1,4 +1,4 @@
-/** On every page, commands are accepted by the programs' own parsers, calls of the API exist, and links lead somewhere. */
+/** On every page, commands are accepted by the programs' own parsers, API endpoints exist, and links resolve. */
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,21 +10,21 @@ import { anchorsOf, apiCallsOf, commandsOf, isPlaceholder, linksOf, type PageCom
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
-// not the changelog: it tells of what was
+// The changelog is excluded, because it describes past releases.
 const pages = globSync(["README.md", "CONTRIBUTING.md", "{docs,deploy,examples,test/ledgers}/**/*.md"], { cwd: root });
 const parsers = await loadParsers();
 const { paths } = JSON.parse(await describeApi()) as { paths: Record<string, object> };
-paths["/api/v1/openapi.json"] = { get: {} }; // the description leaves itself out
+paths["/api/v1/openapi.json"] = { get: {} }; // the OpenAPI document does not list itself
 const { scripts } = JSON.parse(read("package.json")) as { scripts: object };
 
 const LEFT_OUT = ["commander.missingArgument", "commander.optionMissingArgument"];
 const everyCommand = (command: Command): Command[] => [command, ...command.commands.flatMap(everyCommand)];
 
-/** What the parser says against it, but for what a placeholder or a mere mention explains. */
+/** Returns the parser's errors for a command, except those caused by a placeholder or by a partial mention in prose. */
 function evaluateCommand({ program, args, isWhole }: PageCommand): string[] {
   const parser = parsers.get(program);
   if (parser === undefined) throw new Error(`no parser of ${program}`);
-  // an ellipsis, `[optional]` and `one|other` end what can be checked
+  // Only the arguments before an ellipsis, `[optional]` or `one|other` can be checked.
   const end = args.findIndex((word) => /^(?:…|\.\.\.)$|^\[|\\\|/.test(word));
   const isPart = !isWhole || end !== -1;
   // A missing option is reported first, and would hide what else is wrong.
@@ -47,7 +47,7 @@ function evaluateCommand({ program, args, isWhole }: PageCommand): string[] {
   }
 }
 
-/** Without a method it may be the beginning of paths, as in the rules of a proxy. */
+/** Whether the API has this endpoint. A path without a method may also be a prefix, as in proxy rules. */
 function isCall({ method, path }: ReturnType<typeof apiCallsOf>[number]): boolean {
   const said = path.split("/");
   return Object.entries(paths).some(([route, methods]) => {
@@ -72,7 +72,7 @@ const mistakesOf = (page: string, text: string): string[] => [
   ...linksOf(text).flatMap((link) => (isLink(page, link) ? [] : [`dead link ${link.file}#${link.anchor ?? ""}`])),
 ];
 
-test.each(pages.toSorted())("%s", (page) => {
+test.each(pages.toSorted())("%s has valid commands, API calls and links", (page) => {
   expect(mistakesOf(page, read(page))).toEqual([]);
 });
 
@@ -107,7 +107,7 @@ test.each([
   "`curl https://fleet.example.com/api/v1/depot`",
   "[a page](docs/none.md)",
   "[a heading](docs/operate/upgrade.md#none)",
-])("the mistake is found in %j", (text) => {
+])("the page checker finds the mistake in %j", (text) => {
   expect(mistakesOf("README.md", text)).toHaveLength(1);
 });
 
@@ -122,7 +122,7 @@ function adviceMistakesOf(source: string): string[] {
   });
 }
 
-test("the commands that explain, errors and notifications advise are accepted", () => {
+test("the myrctl commands suggested by explain, errors and notifications are valid", () => {
   const sources = globSync("src/{domain,api,store,activities,git}/**/*.ts", { cwd: root })
     .filter((path) => !path.endsWith(".test.ts"))
     .map(read)

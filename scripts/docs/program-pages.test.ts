@@ -1,4 +1,6 @@
-/** The pages on our programs have the commands, flags and keys of the code. After a change: npm run generate:references */
+/**
+ * The programs' reference pages match the code's commands, flags and keys. After a change: npm run generate:references
+ */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

@@ -16,14 +16,14 @@ const object = (kind: string, name: string, spec: string): string =>
   `apiVersion: myriarch.dev/v1alpha1\nkind: ${kind}\nmetadata: {name: ${name}}\nspec:\n${indent(spec)}\n`;
 const indent = (text: string): string => text.replaceAll(/^(?=.)/gm, "  ");
 
-/** An object whose spec is what the page shows. */
+/** A note whose example is one object. The page shows only its spec. */
 const inSpec = (means: string, kind: string, shown: string): CodeNote => ({
   means,
   file: `${FOLDERS[kind] ?? "more"}/example.yaml`,
   content: object(kind, "example", shown),
   shown: `# spec of ${/^[AEI]/.test(kind) ? "an" : "a"} ${kind}\n${shown}`,
 });
-/** A blueprint that a fleet renders. */
+/** A note whose example is a blueprint, plus a fleet that uses it so that it is rendered. */
 const inUse = (means: string, shown: string, more = ""): CodeNote => ({
   ...inSpec(means, "Blueprint", shown),
   content: `${object("Blueprint", "example", shown)}---\n${object("Fleet", "example", "selector: {}\npriority: 9\nblueprint: example")}${more}`,
@@ -351,7 +351,10 @@ const AROUND: [string, string][] = [
   ["samples/agents/one.yaml", "name: web-01\nattributes: {host.name: web-01, os.type: linux}\n"],
 ];
 
-/** The issue that the note's repository has, as `myrctl validate` prints its first line. Throws when there is none. */
+/**
+ * The first line that `myrctl validate` prints for this code's example. Throws if the example does not trigger the
+ * code.
+ */
 export function saidOf(code: IssueCode): string {
   const note = CODE_NOTES[code];
   if ("said" in note) return note.said;

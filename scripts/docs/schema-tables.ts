@@ -23,7 +23,7 @@ export type Schema = {
   additionalProperties?: boolean | Schema;
 };
 
-/** Sections of the page that a title links to. */
+/** Maps a schema title to the page section that it links to. */
 const LINKED: Record<string, string> = {
   duration: "values",
   "count or share": "values",
@@ -63,7 +63,7 @@ function rowOf(name: string, field: Schema, isRequired: boolean): string {
 
 const code = (value: unknown): string => `\`${JSON.stringify(value)}\``;
 
-/** Types that stand under "Values" have their examples there. */
+/** Undefined for the types in `DESCRIBED_ONCE`, whose examples are in the "Values" section. */
 const exampleOf = (field: Schema): string | undefined =>
   field.examples === undefined || field.examples.length === 0 || DESCRIBED_ONCE.has(field.title ?? "")
     ? undefined

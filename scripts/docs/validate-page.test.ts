@@ -26,7 +26,7 @@ test("the page's sample agent is valid", () => {
   expect(checkSchema(sampleAgent, data).findings).toEqual([]);
 });
 
-test("its commands for CI are those of the files that myrctl init writes", () => {
+test("the page's CI commands match the files that myrctl init writes", () => {
   const files = [".github/workflows/validate.yml", ".gitlab-ci.yml"].map((name) =>
     readFileSync(join(dirname(path), "../../examples/starter", name), "utf8"),
   );

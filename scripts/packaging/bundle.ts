@@ -22,10 +22,10 @@ export async function bundle(entry: string, outfile: string, options: BuildOptio
     entryPoints: [entry],
     bundle: true,
     platform: "node",
-    // names stay: a stack trace must say where it happened
+    // Identifiers are not minified, so that stack traces stay readable.
     minifySyntax: true,
     minifyWhitespace: true,
-    legalComments: "none", // the callers add the whole texts
+    legalComments: "none", // the callers add the full license texts
     metafile: true,
     outfile,
     plugins: [englishOnly, ...(options.plugins ?? [])],

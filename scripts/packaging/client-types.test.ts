@@ -21,7 +21,9 @@ const answer = await unwrap(client.POST(CONTROL, { params, body: null }));
 const agent = await unwrap(client.GET("/api/v1/agents/{uid}", { params: { path: { uid: text } } }));
 `;
 
-/** Each marks its misspelled word with «». A correct field stands beside it, or TypeScript would object anyway. */
+/**
+ * «» marks the misspelled word. Each object also has a correct field, since TypeScript always rejects one with none.
+ */
 const MISTAKES: Record<string, string> = {
   "a body field": `client.POST(CONTROL, { params, body: { reason: "x", «wav»: "canary" } })`,
   "a body field that may be undefined": `client.POST(CONTROL, { params, body: { reason: "x", «wav»: process.env.W } })`,
@@ -45,7 +47,7 @@ const MISTAKES: Record<string, string> = {
   "a target phase": `declare const target: Schemas["Target"]; target.phase === "«instaling»"`,
 };
 
-/** The compiler explains these with the wrong overload, or names no field. */
+/** Mistakes whose compiler message is not checked, because it describes the wrong overload or names no field. */
 const OTHER_MISTAKES: Record<string, string> = {
   "a misspelled field of an update": `handle.executeUpdate(updates.approve, { args: [{ by: "ci", wav: "canary" }] })`,
   "missing path parameters": `client.GET(ROLLOUT)`,
@@ -129,7 +131,7 @@ const CURRENT: Record<string, string> = {
 const RELEASES = releasesSince("0.3.0");
 const fileOf = (name: string): string => `${name.replaceAll(/\W+/g, "-")}.ts`;
 let folder: string;
-/** Each starts with its file's path. */
+/** The compiler's errors. Each starts with its file's path. */
 let errors: string[];
 const errorsIn = (path: string): string[] => errors.filter((error) => error.startsWith(path));
 

@@ -15,10 +15,10 @@ export const MACHINES = [
   { target: "linux-arm64", debian: "arm64", rpm: "aarch64" },
 ] as const;
 export type Machine = (typeof MACHINES)[number];
-/** Undefined where no package can be built. */
+/** This machine's architecture. Undefined on a platform that cannot build packages. */
 export const MACHINE = MACHINES.find(({ target }) => target === `${process.platform}-${process.arch}`);
 
-/** From deploy/debian/server to their places. */
+/** Maps the files in deploy/debian/server to their installed paths. */
 const SERVER_FILES = {
   "server.yaml": "etc/myriarch/server.yaml",
   "depot.yaml": "etc/myriarch/depot.yaml",
@@ -48,7 +48,7 @@ export async function fillUpdater(tree: string, build = buildExecutable, machine
   if (machine !== MACHINE) renameSync(await build(dirname(program), undefined, machine?.target), program);
 }
 
-/** The built package as in the image, and Node: native code and worker threads rule out a single file. */
+/** Adds the same files as the image has, plus Node. Native code and worker threads rule out a single executable. */
 export async function fillServer(tree: string): Promise<void> {
   const [home, doc] = [join(tree, "usr/lib/myriarch"), join(tree, "usr/share/doc/myriarch-server")];
   const packages = await fillInstallation(home);

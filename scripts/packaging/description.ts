@@ -20,7 +20,7 @@ export type Description = {
   maintainer: string;
   /** `Depends` and `Description`, in Debian's syntax. */
   control: string;
-  /** They take dpkg's arguments. */
+  /** The maintainer scripts, which expect dpkg's arguments. */
   scripts: Record<"postinst" | "prerm" | "postrm", string>;
   units: string[];
   /** The package's files, with their final modes. */
@@ -42,7 +42,7 @@ export async function buildPackage(
   try {
     const tree = join(work, "tree");
     await PACKAGES[part].fill(tree, build, machine);
-    // whatever the umask of the builder and of the clone was
+    // Normalize the file modes, so that they do not depend on the umask of the build or the clone.
     await promisify(execFile)("chmod", ["-R", "u=rwX,go=rX,a-s", tree]);
     for (const path of PACKAGES[part].closed) await chmod(join(tree, path), 0o700);
     const packed = await pack(await describe(part, tree), work);

@@ -1,13 +1,19 @@
-/** Puts a program into a copy of Node.js. postject runs in a process of its own, because it has no option for its output. */
+/**
+ * Puts a program into a copy of Node.js. postject runs in a process of its own, because its warnings cannot be turned
+ * off.
+ */
 import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 
-/** What Node looks for in itself, to know whether something was injected (its documentation, "Single executable"). */
+/** The marker in the Node binary that records whether a blob was injected. See Node's "Single executable" docs. */
 const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
 const RESOURCE = "NODE_SEA_BLOB";
 
-/** Harmless: Node.js finds its note by the program headers, not by a section's name, and no signature survives the change. */
+/**
+ * Harmless warnings. Node.js finds its ELF note by program header, not section name, and injection breaks any
+ * signature.
+ */
 const EXPECTED = [
   /^warning: Can't find string offset for section name '\.note[.\d]*'$/,
   /^warning: The signature seems corrupted!$/,

@@ -49,7 +49,7 @@ export function addImageCommands(home: string): void {
   }
 }
 
-/** Folders of what `npm ci --omit=dev` installs; optional packages for other platforms are not there. */
+/** The folders of the packages that `npm ci --omit=dev` installs on this platform. */
 function productionPackages(): string[] {
   const { packages } = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
     packages: Record<string, { dev?: true }>;
@@ -59,7 +59,7 @@ function productionPackages(): string[] {
   );
 }
 
-/** Nested packages have entries of their own in the lock file. Temporal ships Rust sources and five platforms. */
+/** Skips nested packages (copied separately), tests, declarations, and Temporal's Rust sources and other platforms. */
 function isShipped(path: string): boolean {
   if (dirname(path).endsWith("/core-bridge/releases"))
     return basename(path) === RUST_TARGETS[`${process.platform}-${process.arch}`];

@@ -13,7 +13,7 @@ import { ROOT } from "./bundle.ts";
 const SOURCES = join(ROOT, "src");
 const NOT_SHIPPED = /\.test\.ts$|\.d\.m?ts$|(^|\/)(__snapshots__|golden)\//;
 const RELATIVE_SCRIPT = /(["`])(\.\.?\/[^"`\n]*)\.ts\1/g;
-/** It names the sources of the workflows, and reads them only in a clone. */
+/** The one file that may keep `.ts` paths: it refers to the workflow sources, but reads them only in a clone. */
 const NAMES_SOURCES = "server/workflow-bundle.ts";
 
 /** Replaces the folder `lib`. */

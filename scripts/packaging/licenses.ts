@@ -1,11 +1,11 @@
-/** Licence texts of what an executable holds: this program, Node with everything inside it, and each bundled package. */
+/** Collects the license texts for an executable: Myriarch, Node.js with its dependencies, and each bundled package. */
 import { readdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { downloadNode } from "./target-node.ts";
 
 const TEXT_FILE = /^(licen[cs]e|copying|notice)/i;
 
-/** Like `packageLicenses`, with Node.js. */
+/** Like `packageLicenses`, plus the license of Node.js. */
 export async function licensesOf(root: string, packages: readonly string[]): Promise<string> {
   const node = section(`Node.js ${process.version} and what it contains`, "MIT and others, below", [
     await nodeLicence(root),

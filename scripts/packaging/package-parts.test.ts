@@ -24,7 +24,7 @@ test("the build hides postject's expected warnings, and no others", () => {
   ]);
 });
 
-test("the build refuses a script name that it cannot change", () => {
+test("the build rejects a .ts path that it cannot rewrite to .js", () => {
   expect(() => toJavaScript("a.ts", 'join(import.meta.dirname, "thread.ts");')).toThrow("thread.ts");
 });
 

@@ -1,4 +1,4 @@
-/** The part of postject that is used; it brings no types. */
+/** Types for the part of postject that we use. The package ships none. */
 declare module "postject" {
   export function inject(
     file: string,

@@ -20,7 +20,7 @@ const MANIFEST: Record<string, Chunk> = {
 const sizes = (of: Record<string, number>) => pagesOf(MANIFEST, (file) => of[file] ?? 0);
 
 describe("sizes of pages", () => {
-  it("counts what a page loads once: the entry, shared parts, its own, and styles", () => {
+  it("counts each file of a page once: the entry, shared chunks, the page's own chunk and its styles", () => {
     expect(
       sizes({ "main.js": 1, "shared.js": 10, "overview.js": 100, "rollout.js": 1000, "main.css": 2, "rollout.css": 3 }),
     ).toEqual([
@@ -42,7 +42,7 @@ describe("sizes of pages", () => {
   ])("checks %o against the limits", (of, said) => {
     expect(checkSizes(sizes(of))).toEqual(said);
   });
-  it("reports when there is nothing to check", () => {
+  it("reports a build that has no overview page", () => {
     expect(checkSizes([])).toMatchInlineSnapshot(`
       [
         "the build has no overview page: its budget could not be checked",

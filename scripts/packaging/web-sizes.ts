@@ -14,12 +14,14 @@ export type Chunk = {
 };
 export type PageSize = { name: string; js: number; css: number; first: boolean };
 
-/** Budgets for the overview with the frame, any other page with the frame, and a page's styles. */
+/**
+ * Budgets for the overview's JavaScript, any other page's JavaScript, and a page's CSS. Each includes the app shell.
+ */
 export const BUDGET_BYTES = { first: 200_000, page: 250_000, css: 20_000 } as const;
-/** The page that opens first: it counts as initial. */
+/** The landing page, which has the stricter `first` budget. */
 const FIRST = /\/overview-page\.tsx$/;
 
-/** Each page with all that it needs: the entry, what both import, and its styles. */
+/** The total size of each page: its own chunk, the entry chunk, their imports and their styles. */
 export function pagesOf(manifest: Record<string, Chunk>, sizeOf: (file: string) => number): PageSize[] {
   const entries = Object.entries(manifest).filter(([, { isEntry }]) => isEntry === true);
   const pages = Object.entries(manifest).filter(([, { isDynamicEntry }]) => isDynamicEntry === true);

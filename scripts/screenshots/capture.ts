@@ -10,7 +10,7 @@ export type Capture = {
   token: string;
   views: readonly View[];
   docsFolder: string;
-  /** Where every view goes as PNG, in both themes and at a phone's width. */
+  /** If set, every view is also saved here as PNG, in both themes and at phone width. */
   allFolder: string | undefined;
 };
 

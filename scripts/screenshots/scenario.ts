@@ -1,4 +1,4 @@
-/** Drives the quickstart to a state that is worth a picture. */
+/** Drives the quickstart to the states that the screenshots show. */
 import { join } from "node:path";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";

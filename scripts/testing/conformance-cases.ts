@@ -15,7 +15,7 @@ export type Check = {
   group: "recorded bundles" | "upstream suite" | "real release";
   name: string;
   accept: boolean;
-  /** Accepted upstream, refused here on purpose: the code that says why. */
+  /** The expected error code, for a case that upstream accepts and we reject on purpose. */
   onPurpose?: string | undefined;
   argv: () => Promise<string[]>;
 };
@@ -62,7 +62,7 @@ function listedCases(): Case[] {
   });
 }
 
-/** Exact mode, and the same identity as an escaped and anchored pattern. */
+/** The identity flags to test: the case's own pattern, or else its identity both exactly and as an anchored pattern. */
 function identityModes({ identity, pattern }: Case): string[][] {
   if (pattern !== undefined) return [["--identity-regexp", pattern]];
   if (identity === undefined) throw new Error("a case names no identity");
@@ -85,7 +85,7 @@ function recordedChecks(): Check[] {
   );
 }
 
-/** Attestations, and signatures by a bare key. */
+/** Upstream cases that we reject on purpose, with the error code: attestations, and signatures by a bare key. */
 const ON_PURPOSE = new Map([
   ["happy-path-intoto-in-dsse-v3", "bundle_not_message_signature"],
   ["intoto-with-custom-trust-root", "bundle_not_message_signature"],
@@ -126,7 +126,7 @@ async function suiteQuestion(name: string, by: "file" | "digest"): Promise<strin
   ];
 }
 
-/** The published bundle of v0.158.0, by the digest of its archive, as a host verifies an offer. */
+/** Verifies the published bundle of v0.158.0 against its archive's digest, as a host does for an offer. */
 function releaseChecks(): Check[] {
   const asset = "otelcol-contrib-0.158.0/otelcol-contrib_0.158.0_linux_amd64.tar.gz";
   return ["0.158.0", "0.159.0"].map((version) => ({

@@ -16,16 +16,16 @@ const report = (passed: number, failed: number, pending: number, ...testResults:
 
 test.each([
   ["all passed", report(2, 0, 0, file("passed", "passed", "passed")), 0, "2 passed, 0 failed"],
-  ["skipped ones are told", report(1, 0, 3, file("passed", "passed")), 0, "1 passed, 0 failed, 3 skipped"],
+  ["some tests skipped", report(1, 0, 3, file("passed", "passed")), 0, "1 passed, 0 failed, 3 skipped"],
   ["a failed test", report(1, 1, 0, file("failed", "passed", "failed")), 1, "1 passed, 1 failed"],
   ["a file that does not load", report(1, 0, 0, file("failed"), file("passed", "passed")), 1, "1 passed, 1 failed"],
   ["a set-up that fails", report(0, 0, 0), 1, "0 passed, 1 failed"],
   ["an error outside of every test", report(1, 0, 0, file("passed", "passed")), 1, "1 passed, 1 failed"],
-])("%s", (_, json, exitCode, line) => {
+])("counts a Vitest report: %s", (_, json, exitCode, line) => {
   expect(countLine(countReport(json, exitCode))).toBe(line);
 });
 
-test("counts add up", () => {
+test("addCounts sums passed, failed and skipped", () => {
   expect(addCounts({ passed: 1, failed: 2, skipped: 3 }, { passed: 10, failed: 20, skipped: 30 })).toEqual({
     passed: 11,
     failed: 22,

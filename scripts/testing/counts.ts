@@ -1,4 +1,4 @@
-/** How many passed and failed, added up over programs: each appends a line to the file that MYRIARCH_COUNTS names. */
+/** Test counts summed over several programs. Each program appends a line to the file that MYRIARCH_COUNTS names. */
 import { appendFileSync, readFileSync } from "node:fs";
 
 export type Counts = { passed: number; failed: number; skipped: number };
@@ -10,7 +10,7 @@ export const addCounts = (a: Counts, b: Counts): Counts => ({
 });
 export const NONE: Counts = { passed: 0, failed: 0, skipped: 0 };
 
-/** The line that automation reads: `N passed, N failed`, and what was skipped if anything was. */
+/** The line that automation reads: `N passed, N failed`, plus `N skipped` if any were. */
 export const countLine = ({ passed, failed, skipped }: Counts): string =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
 

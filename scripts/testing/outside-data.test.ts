@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { findOutsideData, suitesLeftOut } from "./outside-data.ts";
 
-test("absent data leaves its suites out; an empty folder, a broken link or a wrong variable does not", () => {
+test("suites are skipped if their data is absent, but not for an empty folder, a broken link or a wrong variable", () => {
   const parent = mkdtempSync(join(tmpdir(), "myriarch-outside-"));
   onTestFinished(() => rmSync(parent, { recursive: true }));
   const leftOut = (env = {}): string[] =>

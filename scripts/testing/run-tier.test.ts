@@ -31,7 +31,7 @@ const leak = (env: string): string => `
 const leaked = async (): Promise<number> => Number(await readFile(join(folder, "pid"), "utf8"));
 
 describe.skipIf(process.platform !== "linux")("a process that a tier leaves behind", () => {
-  test("is killed and fails the tier; a process of somebody else is left alone", async () => {
+  test("is killed and fails the tier, while an unrelated process is left alone", async () => {
     const other = spawn("/bin/sleep", ["120"]);
     onTestFinished(() => void other.kill());
     const { counts, failures } = await runProgram(PASS + leak(`{ ...process.env, TEST_FILE: "a.test.ts" }`));
@@ -41,7 +41,7 @@ describe.skipIf(process.platform !== "linux")("a process that a tier leaves behi
     expect(inspectProcess(other.pid ?? 0)).toBeDefined();
   });
 
-  test("is found without the marker, and so is a tier that ignores the request to stop", async () => {
+  test("is found without the marker variable, even if the tier ignores SIGTERM", async () => {
     const stop = new AbortController();
     const code = `process.on("SIGTERM", () => {}); setTimeout(() => {}, 120_000); ${leak("{}")}`;
     const result = runProgram(PASS + code, { signal: stop.signal });
@@ -56,7 +56,7 @@ test.each([
   ["passes", PASS, undefined, 0],
   ["exits with an error that it did not count", `${PASS} process.exit(3)`, undefined, 1],
   ["runs no test in CI", "", [], 1],
-])("a program that %s", async (_, code, allowedSkips, failed) => {
+])("counts the failures of a program that %s", async (_, code, allowedSkips, failed) => {
   expect((await runProgram(code, { allowedSkips })).counts.failed).toBe(failed);
 });
 
@@ -99,14 +99,14 @@ test("a program that fails without a description is described by the end of its 
   expect(failures).toContainEqual(expect.stringContaining("an expected failure"));
 });
 
-test("every tier has one place, and every listed file exists and is listed once", () => {
+test("every tier is in exactly one group or outside CI, and every listed file exists and is listed once", () => {
   const all = Object.keys(TIERS).filter((name) => !(name in SYSTEM_FILES || name in SLOW_FILES));
   expect([...GROUPS.default, ...GROUPS.rest, ...GROUPS.slow, ...OUTSIDE_CI].toSorted()).toEqual(all.toSorted());
   const files = [...Object.values(SYSTEM_FILES), ...Object.values(SLOW_FILES)].flat();
   expect(files.filter((file, at) => !existsSync(join(ROOT, file)) || files.indexOf(file) !== at)).toEqual([]);
 });
 
-test("the next tier is the first that fits, and any tier runs alone", () => {
+test("the next tier is the first that fits the capacity, and any tier can start when nothing runs", () => {
   const [huge, large, small] = [{ load: CAPACITY + 1 }, { load: CAPACITY - 0.5 }, { load: 0.5 }];
   expect(nextToStart([huge, small], [])).toBe(huge);
   expect(nextToStart([huge, small], [large])).toBe(small);

@@ -29,7 +29,7 @@ const TAIL_LENGTH = 8_000;
 export type TierOptions = {
   /** Further arguments of vitest. */
   vitestArgs: readonly string[];
-  /** When given, a tier without tests and any other skipped test are failures. */
+  /** If set, the tier fails when it runs no test, or skips a test that is not listed here. */
   allowedSkips: readonly AllowedSkip[] | undefined;
   /** Except with "inherit", Vitest prints only what failed. */
   output: "inherit" | "pipe" | "ignore";

@@ -1,7 +1,7 @@
 /** Temporal Cloud bills each heartbeat, so an activity that runs all the time sends only those that its timeout needs. */
 import { Context } from "@temporalio/activity";
 
-/** How late a heartbeat may be. */
+/** The safety margin between a heartbeat and the heartbeat timeout. */
 const MARGIN_MS = 6_000;
 
 /** A heartbeat is sent only if `beat` was called since the last one, so an activity that hangs times out. */

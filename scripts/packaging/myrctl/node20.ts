@@ -1,4 +1,6 @@
-/** What myrctl uses of Node.js 24 and older releases lack. tsconfig.json allows ES2024, so the language adds no more. */
+/**
+ * Polyfills for the Node.js 24 APIs that myrctl uses. tsconfig.json targets ES2024, so no later built-ins are needed.
+ */
 import { Worker } from "node:worker_threads";
 
 function provide(target: object, name: string, value: unknown): void {

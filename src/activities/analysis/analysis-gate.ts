@@ -1,4 +1,4 @@
-/** Analysis as the wave's watcher sees it: the start of the checks and which of them are due. */
+/** Starts a wave's analysis checks, and tells the wave's watcher which measurements are due. */
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { nextDueMs, startCheck, takenOf } from "../../domain/rollout/analysis/progress.ts";
 import { hasWork } from "../../domain/rollout/decide-wave.ts";
@@ -43,7 +43,7 @@ export async function advanceAnalysis(
   return { due: due.toSorted((a, b) => a.dueMs - b.dueMs).slice(0, MAX_AT_ONCE), nextMs: nextDueMs(wave.analysis) };
 }
 
-/** A wave bakes while it is measured, also if it has no bake time. */
+/** Starts the checks and sets the wave to `baking`, even if it has no bake time. */
 const startChecks = (pool: Pool, name: RolloutRow, k: number, now: Date): Promise<void> =>
   transaction(pool, (tx) =>
     changeRollout(tx, name, now, async (row) => {

@@ -23,7 +23,7 @@ import { mayMeasure } from "./analysis-gate.ts";
 import { unknownProvider } from "./query-provider.ts";
 
 export type MeasureInput = { fleet: string; n: number; k: number; check: string; dueMs: number };
-/** Only people read this, in the Temporal UI. The wave decides from its rows. */
+/** The activity's result, which is only for display in the Temporal UI. The wave decides from the database. */
 export type Measured =
   | (Measurement & { query: string; condition: string; checkState: StartedCheck["state"] })
   | { outcome: "discarded"; message: string };
@@ -35,7 +35,7 @@ const DISCARDED: Measured = {
 const MAX_SHOWN_QUERY = 500;
 
 export const createAnalysisActivities = (deps: RolloutDeps) => ({
-  /** Heartbeats. */
+  /** Sends heartbeats while it waits for the provider. */
   measureAnalysis: (input: MeasureInput): Promise<Measured> =>
     measure(deps, input, (check, query) => queryWhileDue(deps, input, check, query)),
 });
@@ -75,7 +75,7 @@ async function readDue(db: Db, { fleet, n, k, check: name, dueMs }: MeasureInput
   if (row === undefined || !mayMeasure(row)) return undefined;
   const waves = await readWaves(db, fleet, n);
   const wave = waves.find((one) => one.k === k);
-  // An ended wave is open again while it holds the rollout.
+  // An ended wave is reopened while it holds the rollout, so also check whether a later wave awaits approval.
   const hasEnded = wave?.state === "ended" || waves.some((one) => one.k > k && one.state === "waiting_approval");
   const checks = wave?.analysis ?? [];
   const check = checks.find((one) => one.name === name && one.dueMs === dueMs);
@@ -125,12 +125,13 @@ async function store(
     const { outcome, message } = measurement;
     const taken = { wave: due.wave, check: name, provider, condition, number: takenOf(due.check) + 1, count };
     await recordDecision(tx, row, { kind: "measurement", ...taken, outcome, message }, now);
-    // The watcher of the current wave sets the hold. A query may fail days later for reasons of its own, so nothing is undone.
+    // For an ended wave, the current wave's watcher sets the hold. No rollback: a late query may fail for other
+    // reasons.
     if (due.hasEnded) return true;
     const verdict = analysisVerdict(checks, now.getTime());
     if (check.state === "failed" && row.policy.onThreshold !== "pause")
       await stopFor(tx, row, `analysis of wave ${due.wave}: ${describeChecks([check])}`, now);
-    // The wave reads its gate only after its slowest query, and opens offers first.
+    // Hold now: the wave would check its gate only after its slowest query, and would open offers before that.
     else if (verdict.is === "hold") await hold(tx, row, "analysis", verdict.reason, now);
     return true;
   });

@@ -54,7 +54,7 @@ test("a provider that never answers times out", async () => {
   expect(await ask(() => undefined, { timeoutMs: 50 })).toEqual({ problem: mentioning("0.05 s") });
 });
 
-test("an unusable token or CA file is named", async () => {
+test("the error for an unusable token or CA file names its source", async () => {
   expect(await ask(() => undefined, {}, "two\nlines")).toEqual({ problem: mentioning("TOKEN") });
   expect(await ask(() => undefined, { tls: { caFile: "/no/ca.pem" } })).toEqual({ problem: mentioning("/no/ca.pem") });
 });

@@ -1,4 +1,6 @@
-/** Sends an instant query to a provider. Every failure is a result, which contains no credential and no URL of ours. */
+/**
+ * Sends an instant query to a provider. Failures are returned, not thrown, and contain no credentials or provider URL.
+ */
 import { request, type Dispatcher } from "undici";
 import type { AnalysisProvider } from "../../domain/config/analysis.ts";
 import { describeSecret, type Secret } from "../../domain/config/secret.ts";

@@ -25,16 +25,16 @@ export type ArtifactDeps = {
 type Archive = ArtifactRef & Pick<ArtifactRow, "id" | "fileName" | "sourceUrl" | "sha256" | "verification">;
 type Options = {
   progress: (bytes: number) => void;
-  /** Called with the two small files, before the signature is verified. */
+  /** Called with the checksum file and the bundle, before the signature is verified. */
   announce?: (files: { checksum: string; bundle: string }) => Promise<void>;
-  /** A deadline for the two small files. */
+  /** The time limit for reading the checksum file and the bundle. */
   answerWithinMs?: number;
 };
 
 const MAX_CHECKSUM_BYTES = 64 * 1024;
 const MAX_BUNDLE_BYTES = 1024 ** 2;
 
-/** The caller places or discards the download. */
+/** The caller must pass the download to `staging.place` or `staging.discard`. */
 export async function downloadVerified(
   deps: ArtifactDeps,
   row: Archive,
@@ -46,7 +46,7 @@ export async function downloadVerified(
   const source = mirrorOf(deps.source, distribution, deps.secretOf);
   const signal = cancellationSignal();
   const early = answerWithinMs === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(answerWithinMs)]);
-  // the small files first: a release without them is refused before a gigabyte of it came
+  // Read the small files first, so that a release without them is rejected before the large download.
   const checksum = await small(source, row, ".sha256", MAX_CHECKSUM_BYTES, early);
   const bundle = await small(source, row, ".sigstore.json", MAX_BUNDLE_BYTES, early);
   const want = parseChecksum(checksum);
@@ -54,7 +54,7 @@ export async function downloadVerified(
   if (row.verification !== null && row.sha256 !== null && row.sha256 !== want)
     throw failure("artifact_changed", { asset: row.fileName });
   await announce?.({ checksum, bundle });
-  // and one that is signed wrongly: final for this digest, whatever its bytes are
+  // The signature covers only the digest, so a bad signature can also be rejected before the download.
   const proved = await verifyRelease(distribution, { sha256: want, bundle, version: row.version });
   const downloaded = await staging.download(row.id, row.sourceUrl, source, progress, signal);
   if (downloaded === undefined) throw incomplete(row.fileName, "the archive");
@@ -66,7 +66,7 @@ export async function downloadVerified(
   return { downloaded, files: { sha256, sizeBytes, checksum, bundle }, proved };
 }
 
-/** Both files are required (design: a 404 of either is final, `release too old or incomplete`). */
+/** Reads the checksum file or the bundle. Both are required, so a 404 fails permanently with `artifact_incomplete`. */
 async function small(
   source: Pick<ArtifactSource, "readSmall">,
   { fileName, sourceUrl }: Archive,

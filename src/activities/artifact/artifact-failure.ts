@@ -20,7 +20,7 @@ export function asActivityFailure(error: unknown): Error {
 type Log = { error(fields: object, message: string): void };
 type Activities = Record<string, (...args: never[]) => Promise<unknown>>;
 
-/** The same activities; each lets nothing out but such failures. What they hide is in the log. */
+/** Wraps each activity so that its errors go through `asActivityFailure`. Logs the unknown errors that this hides. */
 export function withActivityFailures<T extends Activities>(activities: T, log: Log): T {
   const wrapped = Object.entries(activities).map(([name, activity]) => [
     name,
@@ -28,7 +28,7 @@ export function withActivityFailures<T extends Activities>(activities: T, log: L
       try {
         return await activity(...args);
       } catch (error) {
-        // a cancellation is an answer, not a fault
+        // A cancellation is expected, so it is not logged.
         if (!isFailure(error) && !(error instanceof CancelledFailure))
           log.error({ err: error, activity: name }, "activity failed");
         throw asActivityFailure(error);

@@ -97,7 +97,7 @@ describe("a private mirror", () => {
 });
 
 describe("a mirror over http", () => {
-  test("is read whole, and from an offset while it has the same content", async () => {
+  test("is read in full, and from an offset if its content is unchanged", async () => {
     const url = `${await serve(mirror)}/a`;
     const whole = await source().open(url);
     expect(whole).toMatchObject({ offset: 0, size: BYTES.length, validator: '"v1"' });
@@ -108,24 +108,24 @@ describe("a mirror over http", () => {
   });
   test.each([
     ["that changed meanwhile", { offset: 10, validator: '"v0"' }],
-    ["that says 416 to a complete file", { offset: BYTES.length, validator: '"v1"' }],
+    ["that returns 416 for a complete file", { offset: BYTES.length, validator: '"v1"' }],
   ])("%s restarts the download", async (_, resume) => {
     const opened = await source().open(`${await serve(mirror)}/a`, resume);
     expect(opened?.offset).toBe(0);
     expect(await read(opened)).toBe(BYTES.toString());
   });
-  test("a missing file is absent; other answers may be tried again", async () => {
+  test("a 404 means that the file does not exist, and other HTTP errors are retryable", async () => {
     const base = await serve((request, response) => void response.writeHead(Number(request.url?.slice(1))).end());
     expect(await source().open(`${base}/404`)).toBeUndefined();
     expect(await source().readSmall(`${base}/404`, 10)).toBeUndefined();
     for (const status of [401, 403, 429, 500, 503])
       expect(await code(source().open(`${base}/${status}`))).toBe("artifact_unreachable");
   });
-  test("a source that falls silent is given up", async () => {
+  test("a source that does not respond times out", async () => {
     const base = await serve(() => undefined);
     expect(await code(source(300).open(`${base}/a`))).toBe("artifact_unreachable");
   });
-  test("a small file has a bound", async () => {
+  test("readSmall rejects a file above its size limit", async () => {
     const base = await serve((_, response) => void response.end("x".repeat(2_000)));
     expect(await code(source().readSmall(`${base}/a`, 1_000))).toBe("artifact_too_large");
   });
@@ -158,7 +158,7 @@ describe("redirects", () => {
       );
     expect(error?.code).toBe("artifact_redirect_refused");
   });
-  test("a redirect's query, which may be a signature, is in no error", async () => {
+  test("errors omit a redirect's query string, which may contain a signature", async () => {
     const base = await serve(
       (_, response) => void response.writeHead(302, { location: "ftp://host/x?sig=s3cret" }).end(),
     );
@@ -201,4 +201,4 @@ test.each([
   ["140.82.112.3", false],
   ["172.32.0.1", false],
   ["2606:50c0:8000::153", false],
-])("%s is private: %s", (address, expected) => expect(isPrivateAddress(address)).toBe(expected));
+])("isPrivateAddress(%s) is %s", (address, expected) => expect(isPrivateAddress(address)).toBe(expected));

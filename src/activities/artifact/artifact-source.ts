@@ -20,14 +20,14 @@ export type OpenedSource = {
   offset: number;
   /** The size of the whole file, if the source reports it. */
   size: number | undefined;
-  /** Says whether the content is still the same when it is opened again. */
+  /** Identifies this version of the content, like an ETag. Pass it to `open` to resume. */
   validator: string | undefined;
   body: Readable;
 };
 export type ArtifactSource = {
-  /** A small file; undefined when it does not exist. */
+  /** Reads a small file into memory. Returns undefined if it does not exist. */
   readSmall(url: string, maxBytes: number, signal?: AbortSignal, authorization?: string): Promise<Buffer | undefined>;
-  /** Opens at `offset` if the content still has this validator, else from the start; undefined: it does not exist. */
+  /** Opens at `offset` if the validator still matches, or else at the start. Returns undefined for a missing file. */
   open(
     url: string,
     resume?: { offset: number; validator: string },
@@ -140,7 +140,10 @@ function describe(answer: Dispatcher.ResponseData, asked: number, source: string
   };
 }
 
-/** One request and its redirects: the answer of the last. Fails with `artifact_unreachable` or `artifact_redirect_refused`. */
+/**
+ * Sends a request, follows its redirects, and returns the final response. Fails with `artifact_unreachable` or
+ * `artifact_redirect_refused`.
+ */
 export async function follow(
   { guarded, trusting }: Dispatchers,
   source: string,
@@ -155,7 +158,7 @@ export async function follow(
     for (let hops = 0; ; hops++) {
       const dispatcher = trusted ? trusting : guarded;
       const answer = await request(url, { dispatcher, headers: sent, ...(signal && { signal }) });
-      answer.body.on("error", () => undefined); // whoever reads hears of it; ending it early must not end the process
+      answer.body.on("error", () => undefined); // readers still get the error; destroying the body must not crash
       const location = answer.headers["location"];
       if (answer.statusCode < 301 || answer.statusCode > 308 || typeof location !== "string") return answer;
       answer.body.destroy();

@@ -17,13 +17,13 @@ let asked: ({ offset: number; validator: string } | undefined)[];
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-staging-"));
   asked = [];
-  // downloads touch no row: placing them does, and is held by the integration tests
+  // Downloads need no database. `place` does, and the integration tests cover it.
   staging = createStaging({ folder, holder: "h", pool: undefined as unknown as Pool, maxBytes: 200_000 });
 });
 afterEach(() => rm(folder, { recursive: true }));
 
 type Answer = { cutAfter?: number; validator?: string | undefined; resumes?: boolean; bytes?: Buffer; size?: number };
-/** Answers one download after the other. */
+/** A fake source that uses the next of `answers` for each download. */
 function source(...answers: Answer[]): ArtifactSource {
   return {
     readSmall: () => Promise.reject(new Error("not asked for")),
@@ -86,19 +86,23 @@ describe("a download to staging", () => {
     expect(asked).toEqual([undefined, undefined]);
   });
   test.each<[string, Answer, string]>([
-    ["that says it is too large", { size: 200_001 }, "artifact_too_large"],
-    ["that is too large and does not say so", { bytes: Buffer.alloc(200_001), size: 1 }, "artifact_too_large"],
+    ["whose declared size is too large", { size: 200_001 }, "artifact_too_large"],
+    [
+      "that is too large despite a small declared size",
+      { bytes: Buffer.alloc(200_001), size: 1 },
+      "artifact_too_large",
+    ],
     ["that ends before its length", { size: 100_001 }, "artifact_unreachable"],
   ])("%s is refused", async (_, answer, expected) => {
     expect(await code(download(source(answer)))).toBe(expected);
     if (expected === "artifact_too_large") expect(await partials()).toEqual([]);
   });
-  test("of what does not exist leaves nothing", async () => {
+  test("of a missing file leaves no partial file", async () => {
     const absent: ArtifactSource = { ...source(), open: async () => undefined };
     expect(await download(absent)).toBeUndefined();
     expect(await partials()).toEqual([]);
   });
-  test("that is of no use is removed", async () => {
+  test("that is discarded leaves no files", async () => {
     const downloaded = await download(source({ validator: "v1" }));
     if (downloaded) await staging.discard(downloaded);
     expect(await readdir(join(folder, "partial"))).toEqual([]);
@@ -111,19 +115,22 @@ describe("a real disk that rejects writes", () => {
     ["fills in the middle", "size=48k"],
     ["fills within the last piece", "size=96k"],
     ["is read-only", "ro"],
-  ] as const)("that %s is named, keeps nothing, and the next try works", async ([, options], { skip }) => {
-    const isMounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=1m", "tmpfs", folder]).status === 0;
-    if (!isMounted) skip("this account may not mount a tmpfs");
-    try {
-      await staging.prepare();
-      execFileSync("mount", ["-o", `remount,${options}`, folder]);
-      expect(await code(download(source({ validator: "v" })))).toBe("staging_unwritable");
-      expect((await readdir(folder, { recursive: true })).filter((name) => name !== "partial")).toEqual([]);
-      execFileSync("mount", ["-o", "remount,rw,size=1m", folder]);
-      const { path = "" } = (await download(source({ validator: "v" }))) ?? {};
-      expect(BYTES.equals(await readFile(path))).toBe(true);
-    } finally {
-      execFileSync("umount", ["--lazy", folder]);
-    }
-  });
+  ] as const)(
+    "because it %s causes staging_unwritable, leaves no files, and allows a later retry",
+    async ([, options], { skip }) => {
+      const isMounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=1m", "tmpfs", folder]).status === 0;
+      if (!isMounted) skip("this account may not mount a tmpfs");
+      try {
+        await staging.prepare();
+        execFileSync("mount", ["-o", `remount,${options}`, folder]);
+        expect(await code(download(source({ validator: "v" })))).toBe("staging_unwritable");
+        expect((await readdir(folder, { recursive: true })).filter((name) => name !== "partial")).toEqual([]);
+        execFileSync("mount", ["-o", "remount,rw,size=1m", folder]);
+        const { path = "" } = (await download(source({ validator: "v" }))) ?? {};
+        expect(BYTES.equals(await readFile(path))).toBe(true);
+      } finally {
+        execFileSync("umount", ["--lazy", folder]);
+      }
+    },
+  );
 });

@@ -1,6 +1,6 @@
 /**
- * A worker host's staging directory. It holds archives that are not yet sufficiently replicated, named by digest and
- * synced to disk before their row is written. `partial/` holds resumable downloads; a process takes one over by
+ * A worker host's staging directory. It contains archives that are not yet sufficiently replicated, named by digest and
+ * synced to disk before their row is written. `partial/` contains resumable downloads; a process takes one over by
  * renaming its file.
  */
 import { createHash, randomUUID, type Hash } from "node:crypto";
@@ -25,16 +25,19 @@ export type Downloaded = { path: string; sha256: string; sizeBytes: number };
 type Proof = { execution: string; generation: number; minCopies: number };
 type Options = {
   folder: string;
-  /** Name of this host in rows and queues. */
+  /** This worker host's name in database rows and task queues. */
   holder: string;
   pool: Pool;
   maxBytes: number;
 };
 export type Staging = {
   holder: string;
-  /** Makes the folders and removes files that no row names. */
+  /** Creates the folders, and removes staged files that have no database row. */
   prepare(): Promise<void>;
-  /** The archive at `url`, whole, not yet staged. `id` names the download over restarts. Undefined: it does not exist. */
+  /**
+   * Downloads `url` into `partial/`, resuming an earlier download with the same `id`. Returns undefined if the source
+   * does not have the file.
+   */
   download(
     id: string,
     url: string,
@@ -42,13 +45,16 @@ export type Staging = {
     progress: (bytes: number) => void,
     signal: AbortSignal,
   ): Promise<Downloaded | undefined>;
-  /** Gives a download its digest as name, durably, and notes it. */
+  /** Stages a download: durably renames it to its digest, and records it in the database. */
   place(downloaded: Downloaded): Promise<void>;
-  /** Removes a download that is of no use. */
+  /** Deletes a download without staging it. */
   discard(downloaded: Downloaded): Promise<void>;
-  /** A staged archive from `offset` on (default: its start); `size` is the whole. Fails with `staging_gone`, and forgets the row, when the file is not there. */
+  /**
+   * Streams a staged archive from `offset`. `size` is the full file size. If the file is missing, deletes its row and
+   * fails with `staging_gone`.
+   */
   open(sha256: string, offset?: number): Promise<{ size: number; body: Readable }>;
-  /** Reads a staged archive; wrong bytes are removed, so that it is fetched again. Whether it was right. */
+  /** Returns whether a staged archive matches its digest. A corrupt one is removed, so that it is fetched again. */
   check(sha256: string): Promise<boolean>;
   /** Removes the staged archives that a replication run has confirmed as replicated. Returns their count. */
   release(proof: Proof): Promise<number>;
@@ -117,7 +123,7 @@ const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code
 const isFull = (error: unknown): boolean => ["ENOSPC", "EDQUOT"].includes(codeOf(error));
 const isDiskFault = (error: unknown): boolean => isFull(error) || codeOf(error) === "EROFS";
 
-/** Only a failure with a code is shown on the rollout that waits. */
+/** Converts a disk error to `staging_unwritable`, because a waiting rollout shows only errors that have a code. */
 function nameDiskFault(error: unknown): never {
   throw isDiskFault(error) ? failure("staging_unwritable", { code: codeOf(error) }, error) : error;
 }
@@ -142,7 +148,9 @@ async function removePartial(path: string): Promise<void> {
   await rm(`${path}.json`, { force: true });
 }
 
-/** The file of an earlier try of this download, renamed so that it is ours, else a new one. */
+/**
+ * Returns a new path for this download. Takes over an earlier try's partial file, if any, by renaming it to that path.
+ */
 async function claimPartial(folder: string, id: string): Promise<string> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const mine = join(folder, `${id}.${randomUUID()}`);
@@ -206,7 +214,7 @@ async function writeBody(
     for await (const piece of opened.body as AsyncIterable<Buffer>) {
       if (position + piece.length > maxBytes) throw failure("artifact_too_large", { maxBytes });
       hash.update(piece);
-      // A disk that fills takes a part without an error; it is the next write that fails.
+      // Loop on short writes: a nearly full disk accepts part of a chunk, and only the next write fails.
       for (let done = 0; done < piece.length;)
         done += (await file.write(piece, done, piece.length - done, position + done)).bytesWritten;
       position += piece.length;

@@ -21,7 +21,7 @@ export type UploadPiece = {
   body: AsyncIterable<Uint8Array>;
 };
 export type UploadStore = {
-  /** Bytes of this archive that are here, and whether it is whole and staged. */
+  /** How many bytes of this archive have been received, and whether it is complete and staged. */
   received(sha256: string, holder: string): Promise<{ bytes: number; staged: boolean }>;
   /** Removes the files of uploads that have been inactive since the given time. */
   sweep(before: Date): Promise<void>;
@@ -39,7 +39,7 @@ type Options = { folder: string; pool: Pool; stagingFor: (holder: string) => Pic
 
 const ID_FILE = "staging-id";
 
-/** The id of a staging folder, made at the first call; the same for every process that works in it. */
+/** Returns the staging folder's ID, and creates it if needed. All processes that share the folder get the same ID. */
 export async function claimStagingId(folder: string): Promise<string> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await writeFile(join(folder, ID_FILE), randomUUID(), { flag: "wx", mode: 0o600 }).catch(
@@ -49,7 +49,7 @@ export async function claimStagingId(folder: string): Promise<string> {
   );
   const id = await readStagingId(folder);
   if (id !== undefined) return id;
-  // a power cut left it empty
+  // The file is invalid, for example empty after a power loss, so create it again.
   await rm(join(folder, ID_FILE));
   return claimStagingId(folder);
 }

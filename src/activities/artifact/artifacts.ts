@@ -30,11 +30,15 @@ import { createRollbackFetcher } from "./rollback-fetch.ts";
 
 export type ArtifactActivities = ReturnType<typeof createArtifactActivities>;
 
-/** What `artifact-fetch` does outside its workflow. `downloadArtifact` belongs on the queue `io`, the rest on `control`. */
+/**
+ * The activities of the `artifact-fetch` workflow. `downloadArtifact` belongs on the queue `io`, the rest on `control`.
+ */
 export function createArtifactActivities(deps: ArtifactDeps) {
   return withActivityFailures(
     {
-      /** Opens the artifact's row. Returns `done` if the artifact is already verified, and staged or stored. */
+      /**
+       * Finds or creates the artifact's row. Returns `done` if the artifact is already verified, and staged or stored.
+       */
       openArtifact: (ref: ArtifactRef) => openArtifact(deps, ref),
       /**
        * Downloads the archive, checksum file and bundle, checks the digest, and stages the archive durably on this
@@ -44,13 +48,13 @@ export function createArtifactActivities(deps: ArtifactDeps) {
       /** Verifies that the signature matches the archive and the release, and returns the verified facts. */
       verifyArtifact: (id: string) => remembering(deps, id, () => verifyArtifact(deps, id)),
       /**
-       * Marks the artifact verified and desired, in one transaction with generation, outbox and audit. Wakes
-       * replication.
+       * Marks the artifact verified and desired, in one transaction with the new generation, the event and the audit
+       * entry. Wakes replication.
        */
       admitArtifact: (id: string, proved: rows.VerificationRecord) => admitArtifact(deps, id, proved),
-      /** The fetch is given up; the cause stays with the artifact. */
+      /** Marks the fetch as permanently failed, stores the cause with the artifact, and notifies users. */
       giveUpArtifact: (id: string, cause: { code: string; message: string }) => giveUpArtifact(deps, id, cause),
-      /** All of `rollback-fetch`, on the queue `io`. */
+      /** The only activity of the `rollback-fetch` workflow. It runs on the queue `io`. */
       fetchRollbackArchive: createRollbackFetcher(deps, (id, proved) => admitArtifact(deps, id, proved)),
     },
     deps.log,
@@ -143,7 +147,7 @@ async function announceRefusal(
     await appendEvent(tx, "depots", { notify: "artifact_refused", ...data });
 }
 
-/** Wakes replication; starts it if there is none. */
+/** Wakes the replication workflow, and starts it if it is not running. */
 export async function pokeReplication(client: Client, cause: string): Promise<void> {
   await client.workflow.signalWithStart("artifactReplication", {
     workflowId: WORKFLOW_IDS.artifactReplication,

@@ -30,7 +30,7 @@ for (const [net, bits] of [
 
 const MAPPED = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i;
 
-/** Whether an address is one of those; a text that is no address is. */
+/** Whether an IP address is in a blocked range. Fails closed: a string that is not an IP address counts as private. */
 export function isPrivateAddress(address: string): boolean {
   const mapped = MAPPED.exec(address)?.[1];
   if (mapped !== undefined) return isPrivateAddress(mapped);
@@ -40,7 +40,7 @@ export function isPrivateAddress(address: string): boolean {
 
 const bare = (hostname: string): string => hostname.replace(/^\[|\]$/g, "");
 
-/** Whether a host is, or resolves to, such an address. */
+/** Whether a host is, or resolves to, a private address. */
 async function isPrivateHost(hostname: string): Promise<boolean> {
   const host = bare(hostname);
   if (isIP(host) !== 0) return isPrivateAddress(host);
@@ -65,7 +65,7 @@ async function isPrivateBehindProxy(url: URL): Promise<boolean | undefined> {
   return resolved ?? (INTERNAL_NAME.test(hostOf(url)) ? true : undefined);
 }
 
-/** Whether a source is private, and so may redirect to private addresses. In doubt it is not. */
+/** Whether a source is private, and so may redirect to private addresses. False if that cannot be determined. */
 export const isPrivateSource = async (url: URL): Promise<boolean> =>
   isProxied(url) ? (await isPrivateBehindProxy(url)) === true : await isPrivateHost(url.hostname);
 

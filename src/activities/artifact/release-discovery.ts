@@ -32,7 +32,7 @@ export type DiscoveryDeps = {
   source: Pick<ArtifactSource, "open" | "readSmall">;
   secretOf: SecretReader;
   settings: IndexSettings & {
-    /** 0: never. */
+    /** 0 turns discovery off. */
     discoverEveryMs: number;
   };
 };

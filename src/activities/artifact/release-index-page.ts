@@ -47,7 +47,7 @@ export async function readIndexPage(
 
 function headersOf({ url, authorization }: IndexRequest, known: Validators | undefined): Record<string, string> {
   return {
-    // GitHub refuses a request without it.
+    // GitHub rejects requests without a User-Agent.
     "user-agent": "myriarch",
     accept: isReleaseApi(url) ? ACCEPT_API : ACCEPT,
     "accept-encoding": "gzip",

@@ -14,10 +14,10 @@ export type RetentionDeps = {
 };
 export type RetentionActivities = ReturnType<typeof createRetentionActivities>;
 export type RetentionRun = {
-  /** `DISTRIBUTION VERSION` of what was removed. */
+  /** The removed releases, each as `DISTRIBUTION VERSION`. */
   deleted: string[];
   kept: number;
-  /** More could go, or something moved meanwhile: the next run comes soon. */
+  /** True if more releases have expired or the artifact set changed during the run. The next run then starts soon. */
   more: boolean;
 };
 

@@ -1,6 +1,6 @@
 /**
- * Fetches the archive of a rollback target with the checks of any fetch. Nobody asked for this release, so a failure is
- * only logged: the artifact gets its row when its bytes are here.
+ * Fetches and verifies the archive of a rollback target. No user asked for this release, so a failure is only logged,
+ * and the artifact's row is created only after the download succeeds.
  */
 import { cancellationSignal, heartbeat } from "@temporalio/activity";
 import { assetName, assetUrls, type ArtifactRef } from "../../domain/artifact/asset.ts";

@@ -20,19 +20,19 @@ import { ExecutorTrouble, isFinal, isPassing, refusalOf, type Answer, type Execu
 export type AwxJob = AwxJobRef & { status: string };
 type TemplateRef = Pick<Template, "api" | "id">;
 export type Awx = {
-  /** Also finds out under which path the API is served. */
+  /** Finds the job template, and detects whether the API is served by AWX itself or by the platform gateway. */
   findTemplate(): Promise<Template>;
   /** Finds which of these names are hosts in the template's inventory, and which are groups. */
   findHosts(template: Template, names: readonly string[]): Promise<{ hosts: Set<string>; groups: Set<string> }>;
-  /** Launches of the template with this mark that were created since, the oldest first. A slice is no launch. */
+  /** Jobs created after `since` whose job variable equals `mark`, oldest first. Excludes the slices of a sliced job. */
   findLaunched(template: TemplateRef, mark: string, since: Date): Promise<AwxJob[]>;
-  /** Throws with `status` null when it is not known whether it was launched. */
+  /** If it is unknown whether AWX launched the job, throws an `ExecutorTrouble` whose `status` is null. */
   launch(template: TemplateRef, limit: readonly string[], extraVars: Record<string, unknown>): Promise<AwxJob>;
-  /** A workflow job counts as running until all its slices have ended. Undefined: AWX has no such job any more. */
+  /** A workflow job counts as running until all its slices have ended. Undefined if AWX has deleted the job. */
   readStatus(job: AwxJobRef): Promise<string | undefined>;
   /** Reads the host results of the job, or of all its slices. */
   readResults(job: AwxJobRef): Promise<HostResults>;
-  /** Asks for it; a job that is over is left as it is. */
+  /** Requests cancellation without waiting for it. Does nothing for a job that has ended. */
   cancel(job: AwxJobRef): Promise<void>;
 };
 export type AwxDeps = { http: ExecutorHttp; executor: string; spec: AwxSpec; token: string; timeoutMs?: number };
@@ -43,7 +43,7 @@ const MOST_PAGES = 10;
 
 type Row = Record<string, unknown>;
 
-/** Below `/api/`. */
+/** Path prefixes, relative to `/api/`. */
 const API_PATHS: Record<AwxApi, string> = { awx: "v2/", gateway: "controller/v2/" };
 const pathOf = ({ api, kind, id }: AwxJobRef): string => `${API_PATHS[api]}${kind}s/${encodeURIComponent(id)}/`;
 const templatePath = ({ api, id }: TemplateRef): string => `${API_PATHS[api]}job_templates/${id}/`;
@@ -85,7 +85,7 @@ export function createAwx(deps: AwxDeps): Awx {
   };
 }
 
-/** Undefined: it was deleted. */
+/** Returns undefined if the job was deleted. */
 async function readJob(deps: AwxDeps, call: Call, job: AwxJobRef): Promise<Row | undefined> {
   const answer = await call("GET", pathOf(job));
   return answer.status === 404 ? undefined : parse(deps, expectOk(deps, answer, {}));
@@ -114,7 +114,7 @@ async function readResults(deps: AwxDeps, call: Call, job: AwxJobRef): Promise<H
   const summaries: HostSummary[] = [];
   let isComplete = true;
   for (const play of job.kind === "job" ? [job] : await slicesOf(deps, call, job)) {
-    // Read before the summaries: the other way round, they could be written in between.
+    // Read the job first. Otherwise AWX could add summaries between the reads, and a partial list would look complete.
     const row = await readJob(deps, call, play);
     if (row === undefined) continue;
     if (row["event_processing_finished"] === false) isComplete = false;
@@ -127,14 +127,14 @@ async function readResults(deps: AwxDeps, call: Call, job: AwxJobRef): Promise<H
 async function cancel(deps: AwxDeps, call: Call, job: AwxJobRef): Promise<void> {
   const answer = await call("POST", `${pathOf(job)}cancel/`, {});
   if (answer.status === 404) return;
-  // 405: it has ended.
+  // 405 means that the job has already ended.
   if (answer.status !== 405) expectOk(deps, answer, { 403: "the token's user cannot cancel jobs of this template" });
   if (job.kind === "job") return;
   // AWX cancels the slices only at its scheduler's next run. It still does so if it refuses one of these requests.
   for (const slice of await slicesOf(deps, call, job)) await call("POST", `${pathOf(slice)}cancel/`, {});
 }
 
-/** `path`: below `/api/`. */
+/** `path` is relative to `/api/`. */
 type Call = (method: "GET" | "POST", path: string, body?: Row) => Promise<Answer>;
 
 function caller({ http, executor, spec, token, timeoutMs = TIMEOUT_MS }: AwxDeps): Call {
@@ -173,7 +173,7 @@ function expectOk(deps: AwxDeps, answer: Answer, says: Readonly<Record<number, s
   throw refusalOf(deps.executor, answer, sayingsOf(deps, says));
 }
 
-/** Undefined: the text is no JSON object. */
+/** Returns undefined if the text is not a JSON object. */
 function objectIn(text: string): Row | undefined {
   try {
     const value: unknown = JSON.parse(text);
@@ -190,7 +190,7 @@ function parse({ executor }: AwxDeps, { text, status }: Answer): Row {
   throw new ExecutorTrouble(failure("executor_refused", { executor, because }), status);
 }
 
-/** All pages, bounded. */
+/** Reads the rows of a paginated list, up to `MOST_PAGES` pages. */
 async function list(deps: AwxDeps, call: Call, path: string, says: Readonly<Record<number, string>>): Promise<Row[]> {
   const rows: Row[] = [];
   for (let page = 1; page <= MOST_PAGES; page += 1) {
@@ -210,7 +210,7 @@ async function findTemplate(deps: AwxDeps, call: Call): Promise<Template> {
     if (!(error instanceof ExecutorTrouble) || !isFinal(error)) throw error;
     const root = await call("GET", "");
     if (isPassing(root.status)) throw refusalOf(deps.executor, root, {});
-    // The gateway lists its services there; AWX lists its API versions.
+    // At the API root, the gateway lists its services, while AWX lists its API versions.
     const { apis } = objectIn(root.text) ?? {};
     if (typeof apis !== "object" || apis === null || !("controller" in apis)) throw error;
     return toTemplate(deps, "gateway", await readTemplate(deps, call, "gateway"));
@@ -255,7 +255,7 @@ function notLaunched(deps: AwxDeps, answer: Answer): ExecutorTrouble {
   return refusalOf(deps.executor, answer, says);
 }
 
-/** The job is running even if the response is unreadable. In that case it is searched for, not treated as refused. */
+/** Parses a launch response. An unreadable one is a retryable error, so that the job that did start is searched for. */
 function launchedJob({ executor }: AwxDeps, api: AwxApi, { text, status }: Answer): AwxJob {
   const row = objectIn(text);
   for (const kind of ["workflow_job", "job"] as const) {
@@ -268,5 +268,5 @@ function launchedJob({ executor }: AwxDeps, api: AwxApi, { text, status }: Answe
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
 
-/** Variables of a job are JSON in a text. */
+/** Our job ID in an AWX job's `extra_vars`, which AWX returns as a JSON string. */
 const markOf = ({ extra_vars: text }: Row): unknown => objectIn(textOf(text))?.[JOB_VARIABLE];

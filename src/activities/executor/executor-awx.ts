@@ -33,7 +33,7 @@ import { ExecutorTrouble, isFinal } from "./executor-http.ts";
 
 type AwxWork = Work<Extract<JobSpec, { type: "awx" }>> & { awx: Awx };
 
-/** After this time, a launch request is assumed lost. The request itself times out after a quarter of it. */
+/** After this time, a launch request is assumed lost. The HTTP request itself times out after 15 s. */
 const GRACE_MS = 60_000;
 /** The poll interval during a hold. */
 const HELD_MS = 2_000;
@@ -184,13 +184,13 @@ async function took({ deps, job, spec }: AwxWork, launched: AwxJob): Promise<Ste
   return AGAIN;
 }
 
-/** A launch request that may or may not have arrived. */
+/** Searches AWX for the job of a launch request whose outcome is unknown. */
 async function find(work: AwxWork, step: Extract<Step, { do: "find" }>): Promise<Stepped> {
   const { deps, job, awx } = work;
   const template = await awx.findTemplate();
   const since = new Date((job.launchedAt ?? deps.now()).getTime() - SKEW_MS);
   const [first, ...others] = await awx.findLaunched(template, job.id, since);
-  // two requests can both have arrived late: one job is enough
+  // A delayed request and its retry may both have launched a job. Keep the first, and cancel the rest.
   for (const other of others) if (evaluateJob(other.status) === "going") await awx.cancel(other);
   if (first !== undefined) return took(work, first);
   if (step.otherwise === "drop") return end(work, null, []);
@@ -216,7 +216,7 @@ async function look(work: AwxWork): Promise<Stepped> {
   return { do: "wait", untilMs: nextAt.getTime() };
 }
 
-/** Closes a failed job once AWX says on which hosts it failed. */
+/** Closes a failed job once AWX has reported on which hosts it failed. */
 async function collectResults(work: AwxWork, status: string): Promise<Stepped> {
   const { deps, job, targets, awx, spec } = work;
   const results = await awx.readResults(refOf(job));

@@ -1,6 +1,6 @@
 /**
- * Checks whether a fleet's executor may be used. Git holds no secrets: the server configuration decides which secrets
- * executors may use and where each may be sent. Hosts of an executor that it does not allow wait.
+ * Checks whether a fleet's executor may be used. Git contains no secrets: the server configuration decides which
+ * secrets executors may use and where each may be sent. If it does not allow an executor, the fleet's hosts wait.
  */
 import type { Secret } from "../../domain/config/secret.ts";
 import { isFailure } from "../../domain/errors.ts";
@@ -11,7 +11,7 @@ export type ExecutorCheckDeps = { rules: SecretRules; secretOf: (secret: Secret)
 export type ExecutorCheck = {
   /** Why the executor is unusable, or null. The message names the secret and the fix, never the value. */
   whyUnusable: (executor: FleetExecutor) => Promise<string | null>;
-  /** The secret of a job, only if it may go to the URL of that job. Else the reason. */
+  /** Returns the job's secret, or the reason why it cannot be read or may not be sent to the job's URL. */
   readJobSecret: (job: JobSpec) => Promise<{ secret: string } | { because: string }>;
 };
 
@@ -39,7 +39,7 @@ export function createExecutorCheck({ rules, secretOf }: ExecutorCheckDeps): Exe
   };
 }
 
-/** The gate of a worker without configured secrets, which can use only the updater. */
+/** The check for a worker without configured secrets, which can use only the updater. */
 export const NO_SECRETS_ALLOWED: ExecutorCheck = createExecutorCheck({
   rules: [],
   secretOf: () => Promise.reject(new Error("no rule allows a secret")),

@@ -13,9 +13,9 @@ export type ExecutorDeps = {
   log: Record<"info" | "warn" | "error", (fields: object, message: string) => void>;
   executorCheck: ExecutorCheck;
   http: ExecutorHttp;
-  /** How long a request that launches a job may be on its way; a minute when absent. */
+  /** How long to wait before a launch request is assumed lost. Defaults to one minute. */
   graceMs?: number;
-  /** The wait after a failed request; `executorDelayMs` when absent. */
+  /** The delay before a failed request is retried. Defaults to `executorDelayMs`. */
   delayMs?: (tries: number, askedMs: number | null) => number;
 };
 /** The input of a step. `secret` is the executor's, and is allowed for its URL. */
@@ -26,5 +26,5 @@ export type Work<S extends JobSpec> = {
   spec: S;
   secret: string;
 };
-/** `untilMs`: nothing to do before. `again`: look at the rows again now. `over`: the job has ended. */
+/** The result of a step: `wait` until `untilMs`, run the next step at once (`again`), or the job has ended (`over`). */
 export type Stepped = { do: "wait"; untilMs: number } | { do: "again" } | { do: "over" };

@@ -49,7 +49,7 @@ test("no redirect is followed, and the token goes nowhere else [V43]", async () 
   await elsewhere.close();
 });
 
-test("pages are asked for by number: a link in an answer is not followed", async () => {
+test("pages are requested by number, and links in a response are not followed", async () => {
   for (let at = 0; at < 450; at += 1) await awxOf().launch(TEMPLATE, ["h0"], { myriarch_job: `job-${at}` });
   const found = await awxOf().findLaunched(TEMPLATE, "job-3", new Date(0));
   expect(found.map(({ id }) => id)).toEqual(["103"]);
@@ -63,7 +63,7 @@ test.each<[string, () => void, string, boolean]>([
   ["no answer", () => (server.fault = () => "hangs"), "executor_unreachable", false],
   ["a cut connection", () => (server.fault = () => "cut"), "executor_unreachable", false],
   ["no JSON", () => (server.fault = () => ({ status: 200, body: "<marked>" })), "executor_refused", true],
-])("%s", async (name, breakIt, code, final) => {
+])("%s gets the right error code and retry behavior", async (name, breakIt, code, final) => {
   breakIt();
   const error = await trouble(awxOf({}, TOKEN, name === "no answer" ? 100 : undefined).findTemplate());
   expect([error.failure.code, isFinal(error)]).toEqual([code, final]);
@@ -77,7 +77,7 @@ test.each<[string, () => void, string]>([
   ["a missing variable", () => (server.template.needs = ["ticket"]), mentioning("ticket", "extraVars")],
   ["a redirect of the launch", () => (server.fault = redirectLaunch), mentioning(302)],
   ["a page instead of the API", () => (server.fault = () => ({ status: 200, body: "<html>" })), mentioning("API")],
-])("%s is final, says what to do, and launches nothing [V43]", async (_name, breakIt, says) => {
+])("%s is a permanent error, includes advice, and launches nothing [V43]", async (_name, breakIt, says) => {
   breakIt();
   const awx = awxOf();
   const error = await trouble(awx.findTemplate().then((template) => awx.launch(template, ["h0"], {})));
@@ -94,7 +94,7 @@ test("Retry-After is respected", async () => {
   expect((await trouble(awxOf().findTemplate())).askedMs).toBe(90_000);
 });
 
-test("a launch that may have arrived is told apart from one that was refused", async () => {
+test("a launch with an unknown outcome is distinguished from a rejected one", async () => {
   server.fault = () => "lost";
   expect(await trouble(awxOf().launch(TEMPLATE, ["h0"], {}))).toMatchObject({ status: null });
   expect(server.launches()).toBe(1);
@@ -108,7 +108,7 @@ test("a launch that may have arrived is told apart from one that was refused", a
   expect(refused.failure.message).toContain("is missing variables_needed_to_start: ticket");
 });
 
-test("a name that two templates have, or none", async () => {
+test("a template name with no match or two matches is rejected", async () => {
   expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toMatchInlineSnapshot(
     `"executor awx rejected the request: job template other does not exist, or the token's user cannot see it"`,
   );
@@ -130,7 +130,7 @@ test("a silent server times out", async () => {
 describe.each([
   ["awx", false],
   ["gateway", true],
-] as const)("under the paths of %s", (api, isGateway) => {
+] as const)("with the API paths of %s", (api, isGateway) => {
   beforeEach(() => void Object.assign(server, { isGateway, hosts: new Set(["h0", "h1", "h2"]) }));
   const launch = async (slices: number) => {
     server.template.job_slice_count = slices;
@@ -174,13 +174,13 @@ describe.each([
   });
 });
 
-test("a gateway whose root does not answer is asked again, not taken for an AWX without the template", async () => {
+test("a 503 from a gateway's API root is retryable, and is not mistaken for a missing template", async () => {
   server.isGateway = true;
   server.fault = ({ path }) => (path === "/api/" ? { status: 503 } : undefined);
   expect(isFinal(await trouble(awxOf().findTemplate()))).toBe(false);
 });
 
-describe("the gate", () => {
+describe("the executor check", () => {
   const rules = [{ kind: "env" as const, name: "AWX_TOKEN", urlPrefixes: ["https://awx.example.com/a/"] }];
   const executorCheck = createExecutorCheck({
     rules,
@@ -198,7 +198,7 @@ describe("the gate", () => {
     ["https://awx.example.com/b", "matches none of its urlPrefixes"],
     ["https://evil.example.com/a/", "matches none of its urlPrefixes"],
     ["http://awx.example.com/a/", "matches none of its urlPrefixes"],
-  ])("%s: %s", async (url, says) => {
+  ])("rejects an executor at %s with the reason '%s'", async (url, says) => {
     expect(await executorCheck.whyUnusable(executor(url))).toContain(says);
   });
 

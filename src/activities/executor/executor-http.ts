@@ -9,7 +9,9 @@ import { createDispatcher } from "../../net/dispatcher.ts";
 import { readBody } from "../../net/read-body.ts";
 import { connectionTrouble } from "../../net/connection-trouble.ts";
 
-/** Why it did not work; `askedMs`: how long the other side wants to be left alone; `status` null: no answer came. */
+/**
+ * A failed executor request. `status` is null without a usable response. `askedMs` is the Retry-After delay, if any.
+ */
 export class ExecutorTrouble extends Error {
   override readonly name = "ExecutorTrouble";
   readonly failure: Failure;
@@ -72,7 +74,7 @@ const agentOf = (rejectUnauthorized: boolean): Dispatcher =>
 
 const TOO_LARGE = new Error("too large");
 
-/** Refusals of the moment: too slow, too early, too many. */
+/** Retryable 4xx statuses: Request Timeout, Too Early and Too Many Requests. */
 const PASSING = new Set([408, 425, 429]);
 export const isPassing = (status: number): boolean => status >= 500 || PASSING.has(status);
 

@@ -43,7 +43,7 @@ async function run(deps: ExecutorDeps, id: string): Promise<void> {
   }
 }
 
-/** Total over the types of executors; offers to an updater are no jobs. */
+/** The step function for each executor type. The updater has none, because it gets offers over OpAMP, not jobs. */
 const STEPS: {
   [T in Exclude<ExecutorType, "updater">]: (work: Work<Extract<JobSpec, { type: T }>>) => Promise<Stepped>;
 } = {

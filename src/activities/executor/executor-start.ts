@@ -14,7 +14,7 @@ const BATCH = 100;
 
 type StarterDeps = SweepDeps & { pool: Pool; client: Client; now: () => Date };
 
-/** Starts those that are not on their way. */
+/** Starts the workflow of each unfinished job that is new, or whose last start was long ago. */
 async function startJobs({ pool, client, now }: StarterDeps): Promise<void> {
   for (;;) {
     const jobs = await unstartedJobs(pool, now(), BATCH);

@@ -19,7 +19,7 @@ import { signedHeaders } from "../notify/notify-send.ts";
 
 type HookWork = Work<Extract<JobSpec, { type: "webhook" }>>;
 
-/** Requests to one receiver at once. */
+/** The maximum number of concurrent requests per job. */
 const AT_ONCE = 5;
 /** The poll interval during a hold. */
 const HELD_MS = 2_000;
@@ -38,7 +38,9 @@ export async function stepWebhook(work: HookWork): Promise<Stepped> {
   return sent.some((it) => it) ? { do: "again" } : { do: "wait", untilMs: nowMs + HELD_MS };
 }
 
-/** False: nothing left, it is held or its offer was closed. */
+/**
+ * Sends one host's request and records the result. Returns false, without sending, if the offer is on hold or closed.
+ */
 async function tell(work: HookWork, target: JobTarget): Promise<boolean> {
   const { deps, job } = work;
   if (!(await beginRequest(deps.pool, job, target.host, deps.now()))) return false;

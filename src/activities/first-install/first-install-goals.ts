@@ -1,4 +1,7 @@
-/** Reads what each host without a collector is to install. Fleets and archives are read once, however many hosts wait. */
+/**
+ * Determines the release to install on each host without a collector. Fleets and archives are read once, however many
+ * hosts wait.
+ */
 import { assetName, type ArtifactRef } from "../../domain/artifact/asset.ts";
 import { chosenIn } from "../../domain/version-choice/choice.ts";
 import { carrierOf, executorOf } from "../../domain/executor/executors.ts";
@@ -18,9 +21,9 @@ import { readFleetFacts, readLiveNamesakes, type FleetRows, type NewHost } from 
 import { readFreezes } from "../../store/freeze/freezes.ts";
 import { packagesHashOf } from "../../store/offer/offers.ts";
 
-/** `offerable` null: the archive is not ready. */
+/** `offerable` is null until the archive is ready. */
 export type HostArchive = Archive & { ref: ArtifactRef; offerable: { artifact: string; packagesHash: string } | null };
-/** `archive` is absent when something else stops the install: then nothing is fetched. */
+/** `archive` is absent if the install is impossible for another reason, so that nothing is fetched for it. */
 export type HostGoal = { host: NewHost; match: Match; goal: Goal; archive?: HostArchive };
 type Context = { snapshot: Snapshot | undefined; minCopies: number | undefined; now: Date };
 

@@ -20,7 +20,10 @@ import { readGoals, type HostArchive, type HostGoal } from "./first-install-goal
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { startFetch } from "../start-workflows.ts";
 
-/** First installs of one fleet at a time. It limits downloads; `maxConcurrent` protects running collectors, and here are none. */
+/**
+ * The maximum concurrent first installs per fleet, to limit downloads. `maxConcurrent` does not apply, because it
+ * protects running collectors and these hosts have none.
+ */
 export const MAX_INSTALLING = 50;
 /** A fetch that is lost or has failed is started again after this time. */
 const REFETCH_MS = 5 * 60_000;

@@ -38,7 +38,7 @@ async function postBatch(deps: Deps, host: Host): Promise<Refusal | null> {
   return null;
 }
 
-/** Records the result. Returns a refusal only if it concerns all commits. */
+/** Posts one status and records the result. Returns a refusal only if it affects all commits, not just this one. */
 export async function postStatus({ pool, now, log }: Deps, host: Host, due: DuePost): Promise<Refusal | null> {
   const { commit, state, rejections } = due;
   const refusal = await host.post(commit, state);

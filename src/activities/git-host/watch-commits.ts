@@ -1,4 +1,7 @@
-/** Finds statuses to post. It runs in each worker outside Temporal, so it costs no actions while nothing changes. */
+/**
+ * Finds statuses to post. It runs in each worker outside Temporal, so it costs no billable actions while nothing
+ * changes.
+ */
 import type { Client } from "@temporalio/client";
 import type { CommitState } from "../../domain/commit/commit-state.ts";
 import { checkDelayMs, stateToShow } from "../../domain/git-host/schedule.ts";

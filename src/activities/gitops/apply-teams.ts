@@ -17,13 +17,13 @@ import { readPlanAgents, readSnapshotOf } from "../../store/fleet/desired-state.
 import { readPlannedFleets } from "../../store/plan/plan-marks.ts";
 import { readWithheld } from "../../store/gitops/withheld.ts";
 
-/** `objects` is undefined for an invalid revision, and `withheld` without teams. */
+/** `objects` is undefined if the revision is invalid. `withheld` is undefined if no teams are configured. */
 export type Admitted = { issues: Issue[]; objects: GitObject[] | undefined; withheld?: Withheld[] | undefined };
 export type Revision = {
   verdict: Verdict;
   files: readonly RepositoryFile[];
   limits: Limits;
-  /** The commit of the snapshot that it would replace. */
+  /** The commit of the snapshot that this revision would replace. */
   base: string | null;
   /** Messages may quote only the hosts of these fleets. */
   visible?: FleetLimit;
@@ -50,8 +50,8 @@ export async function applyTeams(db: Db, ownership: Ownership | undefined, revis
 }
 
 /**
- * A commit that is applied again, after a force-push, gets the snapshot that it had. That may be a fleet's last known
- * good state, and catch-up would spread any difference without waves.
+ * A commit that is applied again, after a force-push, reuses its stored snapshot. That snapshot may be a fleet's last
+ * known good state, and catch-up would spread any difference without waves.
  */
 export async function keepStored(db: Db, commit: string, admitted: Admitted): Promise<Admitted> {
   const stored = admitted.objects && (await readSnapshotOf(db, commit));
@@ -74,7 +74,9 @@ export const keepVisible = async <T extends FleetAgent>(db: Db, visible: FleetLi
         ),
       );
 
-/** Parses a file again only if it has a violation. */
+/**
+ * Returns a function that finds a field's line and column. It parses lazily, so only files with a violation are parsed.
+ */
 function locatorOf({ files, limits }: Revision): AdmissionInput["locate"] {
   const contents = new Map(files.map(({ path, bytes }) => [withBase(limits, path), bytes]));
   const parsed = new Map<string, readonly Place[]>();

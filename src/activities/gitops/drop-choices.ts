@@ -21,7 +21,7 @@ export async function dropDisallowed(
   return dropChoices(tx, marks, drops, revision.commit, now);
 }
 
-/** Which choices the revision would drop, and which fleets answer for them. Writes nothing. */
+/** Finds the choices that the revision would drop, and the fleets whose hosts each drop affects. Writes nothing. */
 export async function findDrops(
   db: Db,
   before: Objects,

@@ -41,7 +41,7 @@ import { firstOf, readContents, recordAncestors, type HistoryDeps } from "./read
 
 export type GitopsDeps = HistoryDeps & {
   log: Pick<Logger, "info" | "warn">;
-  /** `gitops.pollInterval`: a loop that was started with another one takes it over at its next fetch. */
+  /** `gitops.pollInterval`. A running sync workflow adopts a changed value at its next fetch. */
   pollIntervalMs?: number;
 };
 
@@ -55,11 +55,11 @@ export type Fetched = {
   unchanged: boolean;
   /** The generation of the applied snapshot when the head was fetched, used for compare-and-set. */
   generation: number;
-  /** What the configuration says now. */
+  /** The currently configured poll interval, which the sync workflow adopts. */
   pollIntervalMs: number | null;
   /** The stored history of the branch needs an update after this sync. */
   needsHistory?: boolean;
-  /** Only in histories of release 0.3.0. */
+  /** Present only in workflow histories recorded by release 0.3.0. */
   mayPark?: boolean;
 };
 export type RevisionRef = Pick<Fetched, "commit" | "author" | "subject" | "generation">;
@@ -68,7 +68,7 @@ export type Judgement = {
   errors: number;
   warnings: number;
   first: string | null;
-  /** The teams whose changes are left out. */
+  /** The teams whose changes are withheld. */
   withheld?: string[];
 };
 export type Applied = { applied: boolean; because: string | null; added: number; changed: number; removed: number };
@@ -77,14 +77,14 @@ export type GitopsActivities = ReturnType<typeof createGitopsActivities>;
 const BEAT_MS = 4_000;
 /** A new push waits at most about this long for the validation of skipped commits. */
 const HISTORY_BUDGET_MS = 3_000;
-/** Names of objects in one audit row; the counts are always complete. */
+/** The maximum number of object names per list in an audit entry. Its counts are never truncated. */
 const MAX_NAMED = 200;
 
 export function createGitopsActivities(deps: GitopsDeps) {
   return {
-    /** Release 0.3.0 may have scheduled it. `wakeParkedWorkflows` ends the wait that follows. */
+    /** A no-op, kept because release 0.3.0 may have scheduled it. `wakeParkedWorkflows` ends the wait that follows. */
     parkPolling: async (): Promise<void> => undefined,
-    /** Fetches the branch's head and notes it. Fails with type `sync_failed` when that is not possible. */
+    /** Fetches the branch's head and records it. If the fetch fails, the failure's type is `sync_failed`. */
     fetchRevision: (input: FetchInput): Promise<Fetched> => fetchRevision(deps, input),
     /** Validates the revision and stores the result and issues. Errors set the sync state to `error`. */
     validateRevision: (revision: RevisionRef): Promise<Judgement> => validateRevision(deps, revision),
@@ -155,10 +155,10 @@ async function validateRevision(deps: GitopsDeps, { commit, author, subject }: R
   };
 }
 
-/** Issues whose lines are shown; pages list no more. */
+/** The maximum number of issues that get a source excerpt. The web UI lists no more than this. */
 const MAX_EXCERPTS = 1_000;
 
-/** The lines around each issue, in their order; null where there is no such line. */
+/** The source lines around each issue, in the order of `issues`. Null if the issue's file or line does not exist. */
 function excerptsOf(
   issues: readonly Issue[],
   files: readonly RepositoryFile[],
@@ -182,7 +182,7 @@ async function applyRevision(deps: GitopsDeps, { commit, generation }: RevisionR
   const stops = await heartbeating((signal) => prepareStops(deps, commit, signal));
   return transaction(pool, async (tx) => {
     const before = await readGitopsState(tx, true);
-    // a second try after an answer that was lost
+    // Already applied: this is a retry after the activity's result was lost.
     if (before.appliedCommit === commit) return appliedOf(await readAppliedChange(tx));
     if (before.generation !== generation) return refusedApply("another revision was applied in the meantime");
     const validated = await readValidated(tx, commit);
@@ -239,8 +239,8 @@ function auditOf(commit: string, previous: string | null, change: Change): Audit
 }
 
 /**
- * Runs `work` with heartbeats, so that a dead worker is noticed and a cancellation arrives as `signal`. What the catalogue
- * calls a failure is not tried again by Temporal: the next poll tries anew.
+ * Runs `work` with heartbeats, so that a dead worker is noticed and a cancellation arrives as `signal`. Errors from the
+ * error catalog are made non-retryable, because the next poll retries anyway.
  */
 async function heartbeating<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const context = Context.current();

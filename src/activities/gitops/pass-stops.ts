@@ -17,7 +17,7 @@ import { readGitopsState } from "../../store/gitops/gitops.ts";
 import { lockFleets } from "../../store/plan/plan-read.ts";
 import { readContents, recordAncestors, type HistoryDeps } from "./read-history.ts";
 
-/** `seen` and `arrived` are IDs of waiting stops. */
+/** `seen` has the IDs of all waiting stops, and `arrived` the IDs of those whose commit is in the head's history. */
 type Prepared = { seen: string[]; arrived: string[]; stops: FleetStop[] };
 
 export async function prepareStops(deps: HistoryDeps, head: string, signal: AbortSignal): Promise<Prepared> {

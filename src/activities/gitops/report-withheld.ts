@@ -7,7 +7,7 @@ import { noteNotification } from "../../store/notify/notifications.ts";
 
 type Applying = { commit: string; generation: number; withheld: readonly Withheld[] };
 
-/** Notifies once for each change that is withheld, not for each commit of another team. Returns the audit entries. */
+/** Notifies once per withheld change, and not again when other teams commit. Returns the audit entries. */
 export async function reportWithheld(
   tx: Db,
   before: readonly Withheld[],

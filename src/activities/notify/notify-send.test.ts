@@ -73,7 +73,7 @@ async function refusal(target: NotifyTarget, by = sender): Promise<NotSent> {
 }
 
 describe("a webhook", () => {
-  test("is signed: id, time and body; the key is the same at every try", async () => {
+  test("is signed over its ID, time and body, and keeps its idempotency key across retries", async () => {
     await sender.send(hook(), MESSAGE);
     await sender.send(hook(), MESSAGE);
     const [first, second] = web.got;
@@ -89,7 +89,7 @@ describe("a webhook", () => {
     expect(first?.headers).toMatchObject({ "webhook-timestamp": time, "webhook-signature": `v1,${expected}` });
   });
 
-  test("verifies against the example of the standard", () => {
+  test("signature matches the Standard Webhooks test vector", () => {
     // https://github.com/standard-webhooks/standard-webhooks, its test vector
     const key = signingKey("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
     const signed = 'msg_p5jXN8AQM9LWM0D4loKWxJek.1614265330.{"test": 2432232314}';
@@ -104,7 +104,7 @@ describe("a webhook", () => {
     [408, "notification_unreachable", "HTTP 408"],
     [404, "notification_refused", "HTTP 404"],
     [410, "notification_refused", "HTTP 410"],
-  ])("%i is %s", async (status, code, because) => {
+  ])("that gets HTTP %i fails with %s", async (status, code, because) => {
     web.answer(
       (it, response) => void response.writeHead(status, { "retry-after": "120" }).end(`no ${it.path} ${SECRET}`),
     );
@@ -122,7 +122,7 @@ describe("a webhook", () => {
     await elsewhere.close();
   });
 
-  test("does not wait for ever: no answer, half an answer, no connection", async () => {
+  test("fails without hanging on a missing response, a partial response or a refused connection", async () => {
     const impatient = senderOf(1_000);
     onTestFinished(() => impatient.close());
     web.answer(() => undefined);

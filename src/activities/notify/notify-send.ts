@@ -22,7 +22,7 @@ import { connectionTrouble } from "../../net/connection-trouble.ts";
 
 /** `note`: a warning about a successful delivery. */
 export type Sent = { note: Failure | null };
-/** Why it is not there; `askedMs`: how long the receiver wants to be left alone. */
+/** A failed delivery. `askedMs` is the receiver's Retry-After delay, if any. */
 export class NotSent extends Error {
   override readonly name = "NotSent";
   readonly failure: Failure;
@@ -34,7 +34,10 @@ export class NotSent extends Error {
   }
 }
 export type Sender = {
-  /** Resolves when the receiver has it. Throws `NotSent`: `notification_refused` is for good, the others may be tried again. */
+  /**
+   * Resolves once the receiver has accepted the message. Throws `NotSent`, which is retryable unless its code is
+   * `notification_refused`.
+   */
   send(target: NotifyTarget, message: Outgoing): Promise<Sent>;
   close(): Promise<void>;
 };
@@ -86,7 +89,7 @@ async function hook(post: Post, target: Hook, message: Outgoing, body: string): 
   if (isPassing) throw new NotSent(failure("notification_unreachable", { target: target.name, because }), patience);
   throw new NotSent(failure("notification_refused", { target: target.name, because }));
 }
-/** Refusals of the moment: too slow, too early, too many. */
+/** Retryable 4xx statuses: Request Timeout, Too Early and Too Many Requests. */
 const PASSING = new Set([408, 425, 429]);
 
 async function asked(post: Post, target: Hook, url: string, headers: Record<string, string>, body: string) {
@@ -127,13 +130,15 @@ export function signedHeaders(id: string, now: Date, body: string, secret: strin
   return { "webhook-id": id, "webhook-timestamp": String(timestampS), "webhook-signature": `v1,${signature}` };
 }
 
-/** `whsec_` and base64, as Standard Webhooks writes a secret; any other text is the key itself. */
+/**
+ * Decodes a secret in the Standard Webhooks format, `whsec_` plus base64. Any other string is used as the key as is.
+ */
 export const signingKey = (secret: string): Buffer =>
   secret.startsWith("whsec_") ? Buffer.from(secret.slice("whsec_".length), "base64") : Buffer.from(secret);
 
 type Email = Extract<NotifyTarget, { type: "email" }>;
 
-/** The message's id is the same at every try, so that a mailbox shows one. */
+/** Sends an email. Retries use the same Message-ID, so that a mailbox shows it only once. */
 async function mail(post: Post, target: Email, message: Outgoing): Promise<Sent> {
   const { host, port, security, login, timeoutMs } = { ...target, timeoutMs: post.timeoutMs };
   const { createTransport } = await import("nodemailer"); // slow to load, and most installations send no mail
@@ -175,7 +180,7 @@ async function mail(post: Post, target: Email, message: Outgoing): Promise<Sent>
 
 const STEPS: Readonly<Record<string, string>> = { EAUTH: "the login", ETLS: "STARTTLS", EENVELOPE: "the recipients" };
 
-/** A reply of 5xx is an answer; of 4xx, or none at all, it may be another one later. */
+/** An SMTP 5xx reply is a permanent failure. A 4xx reply, or no reply, is retryable. */
 function notMailed(target: Email, error: unknown, timeoutMs: number): NotSent {
   const reply = (error as { responseCode?: unknown }).responseCode;
   if (typeof reply !== "number")

@@ -18,7 +18,7 @@ type StarterDeps = SweepDeps & { pool: Pool; client: Client; now: () => Date };
 const SWEEP_MS = 10_000;
 const BATCH = 100;
 
-/** Starts those that are not on their way. */
+/** Starts the workflow of each unsettled notification that is new, or whose last start was long ago. */
 export async function startNotifications({
   pool,
   client,

@@ -71,7 +71,9 @@ async function deliver(deps: NotifyDeps, { id, target: name }: DeliveryRef): Pro
   }
 }
 
-/** The receiver was configured at routing time. Another worker may still have it, or it may be configured again. */
+/**
+ * A retryable error for a receiver that this worker lacks: another worker may have it, or it may be configured again.
+ */
 const unknown = (target: string): NotSent =>
   new NotSent(
     failure("notification_target_broken", { target, because: "the target is not in the server configuration" }),

@@ -13,17 +13,25 @@ import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
 
-/** A catch-up is woken no more often: one signal for each round of the planner would fill its history. */
+/**
+ * The minimum time between routine wake signals to a catch-up. A signal in every planner round would fill its history.
+ */
 const WAKE_MS = 60_000;
-/** Up to this many rollouts are all checked in every round. Of more, this many take turns. */
+/**
+ * With up to this many open rollouts, every round checks all of them. With more, they take turns in batches of this
+ * size.
+ */
 const CHECKED_PER_ROUND = 20;
-/** Less than the planner's longest wait, so that an idle planner does the whole job in every round. */
+/** How long a check stays valid. Below the planner's longest wait, so that an idle planner rechecks in every round. */
 const RECHECK_MS = 50_000;
 const COUNT_WITHIN_MS = 2_000;
 
 export type Ensured = { started: string[]; fetches: number };
 
-/** `fleets`: only these can have new targets since the last round. */
+/**
+ * The returned function runs one round. Its `fleets` lists the only fleets that can have new targets since the last
+ * one.
+ */
 export function createWorkflowKeeper(
   deps: RolloutDeps,
 ): (input?: { fleets?: string[] | undefined }) => Promise<Ensured> {
@@ -63,8 +71,9 @@ export function createWorkflowKeeper(
 const keyOf = ({ fleet, n, run }: OpenRollout): string => `${fleet}/${n}/${run}`;
 
 /**
- * The rollouts whose workflow is taken to be running: it was seen lately, or Temporal counts as many as there should be.
- * That count lags and can match by chance, so the rollouts that were seen longest ago are checked anyway.
+ * The rollouts whose workflow is assumed to be running, because it was checked recently or Temporal's count of running
+ * workflows is as expected. That count lags and can match by chance, so the least recently checked ones are checked
+ * anyway.
  */
 async function trustedOf(
   deps: RolloutDeps,
@@ -93,7 +102,9 @@ const countRunning = ({ client }: RolloutDeps): Promise<number | undefined> =>
       () => undefined,
     );
 
-/** Whether a fleet's catch-up was woken a short while ago. If not, the caller wakes it. */
+/**
+ * The returned function is true if a fleet's catch-up was woken within `WAKE_MS`. If false, the caller must wake it.
+ */
 function createWakes(): (fleet: string, atMs: number) => boolean {
   const wokenMs = new Map<string, number>();
   return (fleet, atMs) => {

@@ -12,11 +12,17 @@ export type PlanFailure = { fleet: string; error: unknown };
 export type Isolation = {
   failures: PlanFailure[];
   hasFailed(fleet: string): boolean;
-  /** Runs `work` for all items at once. If that throws, it runs for each item alone, and the fleets that throw again fail. */
+  /**
+   * Runs `work` for all items at once. If that throws, it runs for each item alone, and calls `fail` for the fleet of
+   * each item that throws again.
+   */
   run<T>(items: readonly T[], fleetOf: (item: T) => string, work: (some: readonly T[]) => Promise<void>): Promise<void>;
-  /** `leaving`: former hosts that the retry must also read. Throws if the database is down, which ends the round. */
+  /**
+   * Stores the fleet as broken. `leaving` lists former hosts that the retry must also read. Throws if the database is
+   * down, which ends the round.
+   */
   fail(fleet: string, error: unknown, leaving?: readonly string[]): Promise<void>;
-  /** Clears the broken fleets that this round has tried and that did not fail. */
+  /** Clears the broken state of the fleets that this round planned successfully. */
   recover(wasTried: (fleet: string) => boolean): Promise<void>;
 };
 
@@ -36,7 +42,7 @@ export function createIsolation(
     failures.push({ fleet, error });
     const hosts = [...assigned].flatMap(([uid, it]) => (it.fleet === fleet ? uid : []));
     const planned = await readPlannedFleets(pool, hosts);
-    // A plan of one fleet finds its hosts in `wanted`, so the others need marks of their own.
+    // The retry finds the fleet's hosts in the table `wanted`. Arriving hosts are not there yet, so mark each one.
     const arriving = hosts.filter((uid) => planned.get(uid) !== fleet);
     const text = textOf(error);
     await transaction(pool, async (tx) => {
@@ -72,6 +78,6 @@ export function createIsolation(
   };
 }
 
-/** Viewers and notification receivers read it, and an error can quote a configuration. */
+/** Masks secrets in the error text: it can quote a configuration, and viewers and notification receivers see it. */
 const textOf = (error: unknown): string =>
   boundedText(maskInText(error instanceof Error ? error.message : String(error)), MAX_ERROR_CHARS).replaceAll("\0", "");

@@ -1,4 +1,7 @@
-/** Plans the fleets whose inputs changed, and tells whether a change needs a plan now (docs/internals/rollout-engine.md#the-planner). */
+/**
+ * Plans the fleets whose inputs changed, and decides whether a change needs a plan now
+ * (docs/internals/rollout-engine.md#the-planner).
+ */
 import { assignAgents } from "../../domain/fleet/assign.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { deferMsFor, needsFullPass, scopeOf, type Mark } from "../../domain/rollout/plan/plan-scope.ts";
@@ -12,9 +15,9 @@ import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 export type Planned = PlanReport & {
   /** The revision of the planned snapshot. */
   revision: string;
-  /** The fleets that it planned; null: all. */
+  /** The fleets that were planned, or null if all were. */
   fleets: string[] | null;
-  /** The installation is large enough to put off what is not urgent. */
+  /** True if the installation is large enough that non-urgent changes are deferred. */
   defers: boolean;
 };
 export type Planner = {
@@ -24,7 +27,7 @@ export type Planner = {
   isDue(revision: string): Promise<boolean>;
 };
 
-/** With more marks than this, and than there are agents, planning everything costs less than following them. */
+/** A mark records a changed input. If the marks outnumber both this and the agents, planning all fleets is cheaper. */
 const MANY_MARKS = 1_000;
 /** The maximum number of urgent marks in one check. */
 const CHECKED_MARKS = 5_000;
@@ -40,7 +43,7 @@ export function createPlanner(deps: PlanDeps, deferFor = deferMsFor): Planner {
     const startedAt = now();
     const last = await store.readFullPass(pool);
     const deferMs = deferFor(last?.agents ?? 0);
-    // Marks first: a change that the reads below miss has a mark that is not among these.
+    // Read the marks first. A change that the later reads miss then keeps its mark for the next plan.
     const marks = await store.readMarks(pool, { deferMs, now: startedAt });
     const { revision, commit } = await store.readRevision(pool);
     const agents = last?.agents ?? 0;
@@ -91,7 +94,10 @@ export function createPlanner(deps: PlanDeps, deferFor = deferMsFor): Planner {
   return { plan, isDue };
 }
 
-/** Each host of a rollout reconnects and reports another version. While it stays in its fleet, a plan could not move it. */
+/**
+ * True if all these hosts are in a rollout and stay in their fleet. Such hosts reconnect and report a new version as
+ * part of the update, which needs no new plan.
+ */
 async function areLeftToRollouts(db: Db, snapshot: Snapshot, hosts: readonly string[]): Promise<boolean> {
   const rolling = await store.readRollingHosts(db, hosts);
   if (rolling.size < hosts.length) return false;
@@ -132,7 +138,7 @@ async function planMarked(
 
 const keysOf = (marks: readonly Mark[]): string[] => [...new Set(marks.map(({ key }) => key))];
 
-/** The marked hosts and their namesakes, which compete for an inventory entry and may succeed each other. */
+/** The marked hosts, plus hosts with the same name, which compete for an inventory entry and may replace each other. */
 async function readMarkedHosts(db: Db, snapshot: Snapshot, of: (kind: Mark["kind"]) => Mark[]) {
   const byHash = new Map(of("hash").map((mark) => [mark.key, mark]));
   const reporting = await store.readHostsWithHashes(db, [...byHash.keys()]);
@@ -152,7 +158,7 @@ async function readMarkedHosts(db: Db, snapshot: Snapshot, of: (kind: Mark["kind
   });
 }
 
-/** Rendering caches by object identity, so the applied and last known good revisions keep their objects. */
+/** Caches the applied snapshot and shares its objects with `proven`, because rendering is cached by object identity. */
 function createApplied(db: Db, proven: ProvenSnapshots): (commit: string | null) => Promise<Snapshot | undefined> {
   let kept: Snapshot | undefined;
   return async (commit) => {

@@ -40,7 +40,7 @@ export type PlanReport = {
   failures: PlanFailure[];
 };
 
-/** `hosts`: those whose fleet may have changed. The fleets that they leave or join must be among `fleets`. */
+/** `hosts` lists the hosts whose fleet may have changed. The fleets that they leave or join must be among `fleets`. */
 export type PlanScope = { fleets: ReadonlySet<string>; hosts: readonly string[] };
 
 /**
@@ -104,9 +104,9 @@ async function unassign({ pool, now }: PlanDeps, context: PlanContext): Promise<
   });
 }
 
-/** Hosts of the fleets of one transaction: controls of these fleets wait until it ends, so it is short. */
+/** The host limit for the fleets of one transaction. Controls on those fleets wait for it, so it must stay short. */
 const CHUNK_HOSTS = 2_500;
-/** How many fleets are planned at once: while the database writes one, the next is decided. */
+/** How many chunks are planned concurrently, so that one is computed while the database writes another. */
 const WIDTH = 2;
 
 function chunksOf(work: readonly FleetWork[]): FleetWork[][] {
@@ -199,7 +199,7 @@ async function releaseHosts(deps: PlanDeps, opened: readonly OpenAttempt[], cont
   for (const fleet of new Set([...orphans.keys(), ...attempts.keys()])) {
     const own = attempts.get(fleet) ?? [];
     try {
-      // First: a rollout that has lost its targets to another fleet could otherwise end as a success.
+      // End the rollouts first. Otherwise one that lost its targets to another fleet could end as a success.
       for (const orphan of orphans.get(fleet) ?? []) await endOrphan(deps, orphan, report);
       await endLeaving(deps, own, context);
     } catch (error) {

@@ -1,4 +1,4 @@
-/** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
+/** Reads the state that a plan inherits from earlier rollouts, including those under a fleet's former name. */
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan-input.ts";
 import {
@@ -17,17 +17,17 @@ import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 
 export type AskedFleet = {
   row: FleetRow;
-  /** Its hosts by the fleet that they were in last. */
+  /** The fleet's hosts, grouped by the fleet that they were last in. */
   formerFleets: ReadonlyMap<string | null, readonly string[]>;
   isSeen: boolean;
 };
 export type FleetHistory = Pick<PlanInput, "active" | "newest" | "stops" | "bakes" | "pause" | "awaits"> & {
-  /** With what it takes over from its predecessors. */
+  /** The fleet's row, including the state that it inherits from its predecessors. */
   row: FleetRow;
   isRenamed: boolean;
-  /** The fleet that it replaces with this commit. */
+  /** The deleted fleet that this one replaces in this commit, if any. */
   replaces: FleetRow | null;
-  /** Fleets whose freezes pass to it: those that it takes its stops from, and deleted ones that its hosts were in. */
+  /** The fleets whose freezes this one inherits: its predecessors, and deleted fleets that its hosts were in. */
   freezesFrom: string[];
 };
 
@@ -92,7 +92,9 @@ export async function readFleetHistories(
   return histories;
 }
 
-/** The stops that reach a fleet from the fleets that it replaces (`from`), and with single hosts of `others`. */
+/**
+ * The stops that a fleet inherits from its predecessors (`from`), and those that individual hosts bring from `others`.
+ */
 async function readReceived(
   db: Db,
   { row, formerFleets }: AskedFleet,
@@ -101,7 +103,7 @@ async function readReceived(
   readLast: (row: FleetRow) => EarlierRollout[],
 ): Promise<Stop[]> {
   const received = [row, ...from].flatMap(({ receivedStops }) => receivedStops);
-  // Predecessors hide the fleet's own newest rollout, but not its stops.
+  // Predecessors will replace the fleet's own newest rollout in its history, so keep that rollout's stops.
   if (from.length > 0) received.push(...(await readUnfinished(db, readLast(row))).stops);
   for (const [name, hosts] of formerFleets) {
     const left = name === row.name ? undefined : others.get(name ?? "");
@@ -112,8 +114,8 @@ async function readReceived(
 }
 
 /**
- * A fleet that is split off starts from a commit in which it does not exist. So its hosts are newcomers, and a new host gets
- * the good state of the fleet that they come from.
+ * A fleet that is split off inherits the baseline of its source fleet. It does not exist in that commit, so its hosts
+ * count as newcomers, and a new host gets the source fleet's last known good state.
  */
 function baselineAfter({ name, seenCommit, baseline }: FleetRow, [source]: readonly FleetRow[]): FleetRow["baseline"] {
   return seenCommit === null && source?.baseline ? { ...source.baseline, fleet: name, version: null } : baseline;
@@ -125,7 +127,7 @@ const takenFrom = ({ name, nextN, baseline, plannedKey, formerNames }: FleetRow)
   formerNames: { ...formerNames, [name]: nextN - 1 },
 });
 
-/** The fleets that a commit took all its hosts from, the one with the most hosts first. */
+/** If a commit gave this fleet all its hosts from other fleets, returns those fleets, the largest contributor first. */
 function sourcesOf({ row, formerFleets, isSeen }: AskedFleet): string[] {
   if (isSeen || formerFleets.has(row.name)) return [];
   return [...formerFleets].toSorted(([, a], [, b]) => b.length - a.length).flatMap(([name]) => name ?? []);
