@@ -20,9 +20,9 @@ export type DepotClientOptions = {
   tokens: DepotTokens;
   /** Default 3 s. */
   connectTimeoutMs?: number;
-  /** Longest silence of the node, in either direction. Default 10 s. */
+  /** How long a connection may be idle, in either direction. Default 10 s. */
   idleTimeoutMs?: number;
-  /** How long a node may take to confirm a configuration that it has. Default 4 s. */
+  /** Timeout for confirming a configuration that the depot already has. Default 4 s. */
   confirmTimeoutMs?: number;
 };
 type Fence = { epoch: string; generation: number };
@@ -31,9 +31,9 @@ export type ReadAnswer = { size: number; offset: number; body: Readable };
 export type ListOf = Omit<wire.DepotBits, "bits"> & { copies: Copies[] };
 
 export type DepotClient = {
-  /** The configuration that should be in effect. Sent by digest first, whole only when the node asks. */
+  /** Sends the desired configuration: first its digest, then the full content if the depot asks for it. */
   putConfig(config: DepotConfig, peers: Peers): Promise<void>;
-  /** The configuration that is in effect. Fails with `not_found` when it has none. */
+  /** The applied configuration. Fails with `not_found` if the depot has none. */
   config(): Promise<DepotConfig>;
   list(): Promise<wire.DepotList>;
   /**
@@ -53,14 +53,14 @@ export type DepotClient = {
   suspect(sha256: string): Promise<wire.Suspected>;
   /** The state of a job, waiting up to `waitMs` for its end. */
   job(id: string, waitMs: number, signal?: AbortSignal): Promise<wire.Job>;
-  /** An operator confirms that the depot's files belong to this installation, and which pins to release. */
+  /** Confirms, on an operator's behalf, that the depot's files belong to this installation. Unpins `released`. */
   adopt(epoch: string, released?: readonly string[]): Promise<void>;
   /** Starts a scrub or joins the running one, and returns its status. */
   scrub(kind: ScrubKind): Promise<ScrubStatus>;
   status(): Promise<NodeStatus>;
   /** Whether the depot is reachable. Never throws. */
   answers(): Promise<boolean>;
-  /** Content from `offset`; the caller compares the digest of what it read. */
+  /** Reads an artifact from `offset`. The caller must verify the checksum. */
   read(sha256: string, offset?: number, signal?: AbortSignal): Promise<ReadAnswer>;
   close(): Promise<void>;
 };
@@ -127,7 +127,7 @@ export function createDepotClient({ controlUrl, readUrl }: DepotAddress, options
 }
 
 export type DepotReader = {
-  /** Content from `offset` of the node whose read listener is at `readUrl`. */
+  /** Reads an artifact from `offset`. `readUrl` is the depot's read listener. */
   read(readUrl: string, sha256: string, offset: number, signal?: AbortSignal): Promise<ReadAnswer>;
   close(): Promise<void>;
 };
@@ -216,7 +216,7 @@ async function listOf(base: string, ask: Ask, artifacts: readonly string[]): Pro
   throw unreachable(base, new Error(`the bitmap in the response does not cover ${artifacts.length} artifacts`));
 }
 
-/** Enough to read several gigabytes. */
+/** Long enough for the depot to verify an artifact of several gigabytes. */
 const SUSPECT_MS = 120_000;
 /** A depot confirms from memory, so one that takes longer than this counts as unreachable. */
 const CONFIRM_MS = 4_000;
@@ -312,7 +312,7 @@ async function withIdleAbort<T>(
       done(null, chunk);
     },
     flush: (done) => {
-      clearTimeout(timer); // from here on the headers timeout counts
+      clearTimeout(timer); // the headers timeout applies from here on
       done();
     },
   });

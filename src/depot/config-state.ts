@@ -1,6 +1,6 @@
 /**
- * The depot's applied configuration and its changes. A caller that changes it must hold the gate exclusively, so that
- * no artifact is committed or deleted meanwhile.
+ * The depot's applied configuration. A caller that changes it must hold `configLock` exclusively, so that no artifact
+ * is committed or deleted meanwhile.
  */
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
 import { droppedPins, pinsAfter, NO_PINS, type Pins, type DeclaredPins } from "../domain/depot/pins.ts";
@@ -43,8 +43,8 @@ export class ConfigState {
     this.#pins = pins;
     this.#hasFiles = await anyFiles(this.#healthy());
     if (state.kind !== "known") return;
-    // After a kill between the two writes, a disk's pins are newer than its configuration. Keep both sets until the
-    // next one.
+    // After a kill between the two writes, a disk's pins are newer than its configuration. Keep both sets of pins until
+    // the next configuration arrives.
     this.#publish({ ...state.entry, held: [...new Set([...state.entry.held, ...pins.held])].sort() });
     this.#behind = new Set(behind);
     await this.catchUp();
@@ -133,7 +133,7 @@ export class ConfigState {
     }
   }
 
-  /** Undefined when there never was one; fails while it is unreadable. */
+  /** The applied configuration, or undefined if the depot never had one. Throws while it is unreadable. */
   inForce(): InForce | undefined {
     if (this.#ledger.kind === "unreadable") throw failure("depot_config_unreadable", { path: this.#ledger.path });
     return this.#inForce;
@@ -145,7 +145,7 @@ export class ConfigState {
     return inForce;
   }
 
-  /** For the reconciler: undefined while nothing is known. */
+  /** The desired artifacts, for the reconciler. Undefined if the configuration is missing or unreadable. */
   wanted(): Wanted | undefined {
     if (this.#ledger.kind !== "known" || this.#inForce === undefined) return undefined;
     const { entry, wants, sizes } = this.#inForce;
@@ -183,7 +183,7 @@ export class ConfigState {
     return false;
   }
 
-  /** Durable on at least one disk before it counts. */
+  /** Applies the configuration only after it is durable on at least one disk. */
   async #save(entry: LedgerEntry): Promise<void> {
     const targets = this.#healthy();
     if (targets.length === 0) throw failure("depot_no_disk", undefined);

@@ -53,5 +53,7 @@ describe("the configuration file of a depot", () => {
       /depot\.yaml:4:\d+: error: read\.tokenFile: a value is required/,
     ],
     ["broken YAML", "a: [", /depot\.yaml:1:/],
-  ])("%s is refused with its place", (_, text, expected) => expect(issues(text)).toMatch(expected));
+  ])("a file with %s is rejected, and the error has the line number", (_, text, expected) =>
+    expect(issues(text)).toMatch(expected),
+  );
 });

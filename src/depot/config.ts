@@ -35,7 +35,7 @@ export const depotSchema = z.strictObject({
   idleTimeout: durationMs.refine((ms) => ms >= 1_000, "must be at least 1s").prefault("60s"),
   /** Total bytes per second. Default: unlimited. */
   bandwidth: z.strictObject({ in: rate.optional(), out: rate.optional() }).prefault({}),
-  /** A listener for metrics without a token; absent: they are on the control listener only, behind its token. */
+  /** An unauthenticated metrics listener. Without it, metrics are served only on the control listener. */
   metrics: z.strictObject({ listen }).optional(),
   /** Intervals of the size check and the full check, and the read limit in bytes per second. */
   scrub: z
@@ -49,7 +49,7 @@ export const depotSchema = z.strictObject({
 
 export type DepotSettings = z.output<typeof depotSchema>;
 
-/** Parses the text of the file named `file`. Fails with `config_invalid`, which lists every issue with its place. */
+/** Parses the text of the file named `file`. Fails with `config_invalid`, which lists every issue with its position. */
 export function parseDepotConfig(content: string, file: string): DepotSettings {
   const read = readStrictYaml(depotSchema, content, file);
   if (!read.ok) throw failure("config_invalid", { issues: read.issues.map(formatIssue).join("\n") });

@@ -22,7 +22,7 @@ import { isFailure } from "../domain/errors.ts";
 
 const A = bytesOf("a");
 const B = bytesOf("b");
-const LARGE = bytesOf("l", 700_000); // three pieces
+const LARGE = bytesOf("l", 700_000); // three chunks
 const [a, b, large] = [digest(A), digest(B), digest(LARGE)];
 const PEER = "http://127.0.0.1:7001";
 
@@ -50,7 +50,7 @@ describe("a disk that fails during a write is removed from service, and the othe
     ["a read-only file system", () => (what, path) => what === "create" && fail("EROFS", path)],
     ["no permission", () => (what, path) => what === "create" && fail("EACCES", path)],
     [
-      "no room at some byte",
+      "the disk fills up mid-write",
       (written) => (what, path, chunk) => {
         if (what !== "append" || !onDisk0(path) || !isUpload(path)) return undefined;
         written.bytes += chunk?.length ?? 0;
@@ -58,11 +58,11 @@ describe("a disk that fails during a write is removed from service, and the othe
       },
     ],
     [
-      "a write that is short and says nothing",
+      "a silent short write",
       () => (what, path, chunk) =>
         what === "append" && onDisk0(path) && isUpload(path) ? chunk?.subarray(1) : undefined,
     ],
-  ])("%s [D28]", async (_, faultOf) => {
+  ])("with this fault: %s [D28]", async (_, faultOf) => {
     let armed = false;
     const fault = faultOf({ bytes: 0 });
     const it = await given({ fault: (...args) => (armed ? fault(...args) : undefined) });
@@ -102,7 +102,7 @@ describe("a disk that fails during a write is removed from service, and the othe
     armed = true;
     expect(await put(it, A)).toMatchObject({ successful_writes: 1 });
     await it.node.reconcile();
-    expect((await it.node.list()).list).toEqual({ [a]: 1 }); // it fails for ever: the disk is out each time it is tried
+    expect((await it.node.list()).list).toEqual({ [a]: 1 }); // the fault persists, so each retry ejects the disk again
     expect(new Set(synced).size).toBe(synced.length);
     armed = false;
     await it.node.reconcile();
@@ -155,7 +155,7 @@ describe("a reader", () => {
     await put(it, LARGE);
     return it;
   };
-  test("gets it from the sibling when the disk fails before the first byte", async () => {
+  test("gets the artifact from the other disk when the disk fails before the first byte", async () => {
     const { fault, arm } = failing(() => true);
     const it = await withLarge(fault);
     arm();
@@ -169,7 +169,7 @@ describe("a reader", () => {
     await expect(readAll(it.node, large)).rejects.toThrow("EIO");
     expect(await readAll(it.node, large)).toEqual(LARGE);
   });
-  test("of a range is aborted if the file was truncated meanwhile", async () => {
+  test("is aborted during a range read if the file was truncated meanwhile", async () => {
     const it = await withLarge(() => undefined);
     const opened = await it.node.open(large);
     for (const folder of it.folders) await truncate(join(folder, "artifacts", large), 300_000);
@@ -202,7 +202,7 @@ describe("a reader", () => {
 });
 
 describe("deletion", () => {
-  test("that fails is done later, not forgotten", async () => {
+  test("is retried after a failure", async () => {
     let broken = false;
     const it = await given({
       disks: 1,
@@ -219,7 +219,7 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect(await it.walk()).toEqual([`0/trash/${a}`]);
   });
-  test("reaches a disk that comes late: its unwanted files, orphans and temporary files go [D22]", async () => {
+  test("cleans up unwanted, orphaned and temporary files on a disk that recovers later [D22]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), []);
     await put(it, A);
@@ -237,7 +237,7 @@ describe("deletion", () => {
     expect(await it.walk()).toEqual([`0/trash/${a}`, `1/trash/${a}`]);
   });
   test.each([3_600_000, -3_600_000])(
-    "waits its time, whatever the wall clock does meanwhile (%i ms) [D22]",
+    "waits for the full grace period when the wall clock jumps by %i ms [D22]",
     async (jump) => {
       const it = await given();
       await it.node.putConfig(configOf(1, [A]), []);
@@ -269,7 +269,7 @@ describe("the network", () => {
   test("a trickling source is dropped, and another resumes from the bytes received [D27]", async () => {
     const it = await copying({ floor: { windowMs: 50, minBytes: 1_000 } });
     const trickle = (offset: number): Readable => {
-      it.clock.ms += 20; // it takes its time for each byte
+      it.clock.ms += 20; // each byte takes 20 ms
       const body = Readable.from(
         (function* () {
           for (let i = offset; i < LARGE.length; i++) {
@@ -287,7 +287,7 @@ describe("the network", () => {
     expect(await copyOf(it, large)).toMatchObject({ state: "done", successful_writes: 2 });
     expect(it.reads.at(-1)?.offset).toBeGreaterThan(0);
   });
-  test("a flipped bit on the way gives no file, and the second try of the same source does [D14]", async () => {
+  test("a bit flipped in transit stores no file, and a retry from the same source succeeds [D14]", async () => {
     const it = await copying();
     const flipped = Buffer.from(A);
     flipped.writeUInt8(flipped.readUInt8(500) ^ 1, 500);
@@ -311,7 +311,7 @@ describe("the network", () => {
     expect(await it.node.job(id, 15_000)).toMatchObject({ state: "failed", code: "depot_generation" });
     expect(await it.walk()).toEqual([]);
   });
-  test("a put and copies of one artifact at once are one transfer [D26]", async () => {
+  test("concurrent puts and copies of one artifact share one transfer [D26]", async () => {
     const it = await copying();
     it.peers.set(PEER, new Map([[a, served(A)]]));
     const answers = await Promise.all([
@@ -322,7 +322,7 @@ describe("the network", () => {
     expect(answers.map((answer) => answer?.successful_writes)).toEqual([2, 2, 2]);
     expect(it.reads).toEqual([]);
   });
-  test("a cancelled job reports it, keeps the bytes received, and frees its slot", async () => {
+  test("a cancelled job reports depot_cancelled, keeps the bytes received, and frees its slot", async () => {
     const it = await copying({ slots: 1 });
     const body = Object.assign(new PassThrough(), { size: LARGE.length });
     it.peers.set(PEER, new Map([[large, () => body]]));
@@ -348,7 +348,7 @@ describe("regressions", () => {
     await it.node.putConfig(configOf(4, [A]), []);
     expect(it.node.config()).toMatchObject({ generation: 4 });
   });
-  test("a node with one disk is complete after the first execution: nine more bring nothing in [D23]", async () => {
+  test("a node with one disk is complete after one copy, and nine more requests transfer nothing [D23]", async () => {
     const it = await given({ disks: 1 });
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
@@ -360,7 +360,7 @@ describe("regressions", () => {
     expect(it.reads).toHaveLength(1);
     expect(await it.node.status()).toMatchObject({ config: { complete: 1, partial: 0, missing: 0 } });
   });
-  test("five thousand requests neither fail its status nor make it grow [D30]", async () => {
+  test("thousands of requests do not make the node's status fail or grow [D30]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     await put(it, A);

@@ -15,7 +15,7 @@ import { createFindings } from "./findings.ts";
 let it: TestNode;
 afterEach(() => it?.remove());
 
-test("a corrupt copy and its repair are each reported once with their disks, also in the list", async () => {
+test("a corrupt copy and its repair are each reported once in the status, and counted in the list", async () => {
   it = await createTestNode();
   const bytes = Buffer.from("the right bytes");
   const a = digest(bytes);
@@ -32,7 +32,7 @@ test("a corrupt copy and its repair are each reported once with their disks, als
     { n: 2, kind: "repaired", sha256: a, disk: it.folders[0] },
   ]);
   expect((await it.node.list()).findings).toEqual({ life: before?.life, count: 2 });
-  // another life counts anew, and says that it is another
+  // After a restart the count starts over, with a new `life`.
   const again = await it.restart();
   expect((await again.list()).findings).toMatchObject({ count: 0 });
   expect((await again.list()).findings?.life).not.toBe(before?.life);

@@ -30,7 +30,7 @@ async function given(options: Partial<ReadOptions> = {}): Promise<{ it: TestNode
   await it.node.put(a, fence(1), A.length, stream(A));
   return { it, readUrl: await read.listen({ host: "127.0.0.1", port: 0 }) };
 }
-/** Begins a read and reads nothing of it. */
+/** Starts a download and never reads the response body. */
 async function stoppedReader(readUrl: string, transferClass = "replicate"): Promise<IncomingMessage> {
   const headers = { authorization: `Bearer ${READ}`, "x-transfer-class": transferClass };
   const asked = request(`${readUrl}/artifact/sha256/${a}`, { headers, agent: false });
@@ -50,7 +50,7 @@ async function statusOf(readUrl: string, transferClass: string): Promise<[number
 test("a stalled reader is dropped after the idle timeout, which frees its slot [D27]", async () => {
   const { readUrl } = await given({ slots: 1, idleTimeoutMs: 500 });
   const stopped = await stoppedReader(readUrl, "install");
-  // whoever comes next waits in the queue, and is cut there itself as long as the place is taken
+  // While the slot is taken, the next reader waits in the queue and may hit the idle timeout too.
   const next = () => statusOf(readUrl, "install").catch(() => "cut");
   await expect.poll(next).toEqual([200, undefined]);
   const cut = new Promise<void>((resolve) => stopped.once("close", resolve));
@@ -104,7 +104,7 @@ test("a very slow reader is dropped [D27]", async () => {
   const clock = { ms: 0 };
   const { readUrl } = await given({
     floor: { windowMs: 1_000, minBytes: 100_000_000 },
-    monotonicMs: () => (clock.ms += 300), // each piece takes its time
+    monotonicMs: () => (clock.ms += 300), // each chunk takes 300 ms
   });
   const reader = createDepotReader({ token: READ, ...PATIENT });
   cleanups.push(() => reader.close());

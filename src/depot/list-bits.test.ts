@@ -43,7 +43,7 @@ const code = (work: Promise<unknown>) =>
     ({ code: is }: { code: string }) => is,
   );
 
-test("the bits say of each artifact whether no disk, some or all have it", async () => {
+test("the bitmap reports whether each artifact is on no disk, some disks or all disks", async () => {
   const [a = "", b = ""] = CONFIG.artifacts;
   for (const sha256 of [a, b]) {
     const bytes = CONTENTS.find((content) => digest(content) === sha256) ?? Buffer.alloc(0);
@@ -81,14 +81,14 @@ test("a failed disk is ignored: an artifact on all other disks counts as complet
   await three.remove();
 });
 
-test("a request for the bits of a different set is refused as stale", async () => {
+test("a request for the bitmap of a different artifact set is refused as stale", async () => {
   expect(await code(client.listOf(CONFIG.artifacts.slice(1)))).toBe("depot_set");
   await client.putConfig(configOf(2, CONTENTS.slice(1)), []);
   expect(await code(client.listOf(CONFIG.artifacts))).toBe("depot_set");
 });
 
 test.each(["format=bitmap", "format=bitmap&digest=no", "format=other"])(
-  "?%s is refused with what is wrong",
+  "the query ?%s is rejected as invalid_request",
   async (query) => {
     const answer = await control.inject({ url: `/artifacts?${query}`, headers: { authorization: `Bearer ${token}` } });
     expect([answer.statusCode, answer.json<{ code: string }>().code]).toEqual([400, "invalid_request"]);

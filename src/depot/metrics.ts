@@ -99,7 +99,7 @@ function defineScrubs(gauge: Define, counter: Define, { scrub }: NodeStatus, byt
   gauge("depot_scrub_running", ["kind"], "1 while a scrub of this kind is running", running);
 }
 
-/** A listener for metrics alone, which asks for no token. Not listening yet. */
+/** Builds an unauthenticated server for `/metrics` only. The caller must call `listen`. */
 export function buildMetricsServer(node: DepotNode, options: Pick<ListenerOptions, "log">): FastifyInstance {
   const app = baseServer({ ...options, token: randomUUID() });
   app.get("/metrics", { config: { open: true } }, async (_request, reply) => {

@@ -9,27 +9,27 @@ import { checkDepotConfig } from "../domain/depot/check-config.ts";
 type Variant = { isAtomic: boolean; isPersisted: boolean };
 type Bounds = { generations: number; deletions: number; restarts: number };
 type Controller = {
-  /** Generation of the upload that it stages; 0: none. */
+  /** The generation of this controller's staged upload, or 0 if it has none. */
   staged: number;
   at: "idle" | "planned" | "accepted" | "listed";
   known: number;
-  /** What was staged before it read the configuration. */
+  /** The value of `staged` when the controller read the configuration. */
   had: number;
   isPresent: boolean;
 };
 type State = {
-  /** Of the database; the artifact is wanted at odd ones. */
+  /** The database's generation. The artifact is desired in odd generations. */
   generation: number;
   deletions: number;
   restarts: number;
   controllers: [Controller, Controller];
-  /** In force at the node; -1: none. */
+  /** The generation that the node has applied, or -1 if none. */
   config: number;
   onDisk: number;
   hasFile: boolean;
   /** The reconciler has decided to unlink and has not done it yet. */
   isUnlinking: boolean;
-  /** Generations at which writers were admitted that have not landed; 0: none. */
+  /** For each controller, the generation at which its uncommitted write was admitted, or 0 if it has none. */
   writers: [number, number];
 };
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
@@ -39,7 +39,7 @@ const held = (generation: number) =>
 const none = { kind: "none", hasFiles: false } as const;
 
 const VERDICTS = new Map<string, boolean>();
-/** Asked once for each pair. */
+/** Whether a node at generation `config` accepts generation `next`. Memoized. */
 function takes(config: number, next: number): boolean {
   const key = `${config} ${next}`;
   const known = VERDICTS.get(key);
@@ -95,7 +95,7 @@ function ofNode(s: State, { isAtomic, isPersisted }: Variant, bounds: Bounds): S
     const admitted = s.writers[i];
     if (admitted === 0) continue;
     const writers: State["writers"] = i === 0 ? [0, s.writers[1]] : [s.writers[0], 0];
-    const lands = !isAtomic || s.config === admitted; // asked again at the moment it lands
+    const lands = !isAtomic || s.config === admitted; // the generation is checked again at commit
     next.push({ ...s, writers, hasFile: s.hasFile || lands });
   }
   if (s.restarts < bounds.restarts)
@@ -114,7 +114,10 @@ function withController(s: State, i: number, change: Partial<Controller>): State
   return { ...s, controllers: i === 0 ? [{ ...first, ...change }, second] : [first, { ...second, ...change }] };
 }
 
-/** The contract's steps: take the configuration, put it, list, release what is confirmed, put what is missing. */
+/**
+ * A controller's steps: read the configuration, send it, list the copies, then release its staged upload if the node
+ * has the artifact, or else put it.
+ */
 function ofController(s: State, i: 0 | 1): State[] {
   const me = s.controllers[i];
   const give = (change: Partial<Controller>): State => withController(s, i, change);
@@ -135,7 +138,7 @@ function ofController(s: State, i: 0 | 1): State[] {
   return [isAdmitted ? { ...give(stop), writers } : give(stop)];
 }
 
-/** Steps to the first loss; `exhausted` when no state is left to look at. */
+/** `lossAfter` is the number of steps to the first loss, or undefined if no reachable state loses the artifact. */
 function search(variant: Variant, bounds: Bounds): { lossAfter: number | undefined; states: number } {
   const seen = new Set([keyOf(START)]);
   let front: State[] = [START];
@@ -163,10 +166,10 @@ test("an atomic, persisted store loses the artifact in no interleaving up to the
   expect(states).toBeGreaterThan(10_000);
 });
 
-test("check, then unlink: the artifact is lost without any fault [D8]", () => {
+test("a store that checks and unlinks in two steps loses the artifact without any fault [D8]", () => {
   expect(search({ isAtomic: false, isPersisted: true }, CALM).lossAfter).toBeGreaterThan(10);
 });
 
-test("a configuration that is only in memory: a restart and a controller that is behind lose it", () => {
+test("a store that keeps its configuration only in memory loses the artifact to a restart and a stale controller", () => {
   expect(search({ isAtomic: true, isPersisted: false }, RESTARTS).lossAfter).toBeGreaterThan(10);
 });

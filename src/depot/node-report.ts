@@ -11,9 +11,9 @@ import type { Transfers } from "./transfer/transfers.ts";
 import type { DepotBits, DepotList } from "./wire.ts";
 
 export type Report = {
-  /** Undefined when the node never had one. */
+  /** The applied configuration, or undefined if the node never had one. */
   config(): DepotConfig | undefined;
-  /** Copies of what the configuration names, and the generation they were counted at. */
+  /** The number of copies of each configured artifact, and the generation at which they were counted. */
   list(): Promise<DepotList>;
   /** Like `list`, packed as bits. Fails with `depot_set` if `digest` is not that of the configured set. */
   listBits(digest: string): Promise<DepotBits>;

@@ -17,26 +17,26 @@ import { runSchedules } from "../../test/support/worlds/depot-schedules.ts";
 import { seededChoose } from "../domain/depot/plan-replication.ts";
 
 const CONTENTS = ["a", "b"].map((text) => bytesOf(text));
-/** Many more, with other seeds: `npm run chaos -- depot`. */
+/** `npm run chaos -- depot` runs many more schedules, with other seeds. */
 const SCHEDULES = 40;
 
 test(`${SCHEDULES} seeded schedules: listed artifacts stay, the list matches the desired set, generations only rise [R35][R36][R39][R41][D3][D6][D7][D12]`, async () => {
   expect(await runSchedules(1_000, SCHEDULES)).toEqual([]);
 }, 120_000);
 
-test.each([517, 915, 1_018, 1_149])("schedule %i, which once broke a rule", async (seed) => {
+test.each([517, 915, 1_018, 1_149])("regression schedule %i violates no invariant", async (seed) => {
   expect(await runSchedules(seed, 1)).toEqual([]);
 });
 
-test("the same schedules notice a store that checks and unlinks in two steps [D8]", async () => {
-  // About one in fifty gets as far as a loss, and every new file operation of a node changes which.
+test("the schedules detect data loss in a store that checks and unlinks in two steps [D8]", async () => {
+  // Only about one seed in fifty causes a loss, and any new file operation in the node changes which seeds do.
   const broken = await runSchedules(1, 300, { unlocked: true, calm: true });
   expect(broken.flatMap((it) => it.broken).join()).toContain("is wanted and LOST");
 }, 120_000);
 
 /**
- * Unlink decided at generation 2, in which nobody wants the artifact; generation 3 wants it again meanwhile; the file
- * is listed; then the unlink happens. Returns what was listed at 3, before and after.
+ * The reconciler decides to unlink an artifact at generation 2, and generation 3 desires it again before the unlink
+ * happens. Returns what generation 3 listed before and after the unlink.
  */
 async function regressionOne(unlocked: boolean): Promise<{ before: string[]; after: string[] }> {
   const [A = Buffer.alloc(0), B = Buffer.alloc(0)] = CONTENTS;
@@ -86,7 +86,7 @@ test("recheck and unlink are atomic, so a listed artifact stays for its generati
   expect(await regressionOne(false)).toEqual({ before: [], after: [] });
 });
 
-test("a store that checks and then unlinks breaks that promise in the same schedule [D8]", async () => {
+test("a store that checks and unlinks in two steps loses a listed artifact within its generation [D8]", async () => {
   expect(await regressionOne(true)).toEqual({ before: [expect.any(String)], after: [] });
 });
 

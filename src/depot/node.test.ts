@@ -44,14 +44,14 @@ const withA = async (it: TestNode, generation = 1): Promise<void> => {
   await it.node.put(a, fence(generation), A.length, stream(A));
 };
 
-describe("the five calls", () => {
-  test("a node without configuration says so, and takes no artifact", async () => {
+describe("the replication calls", () => {
+  test("a node without a configuration refuses list and put with depot_no_config", async () => {
     const it = await given();
     expect(it.node.config()).toBeUndefined();
     expect(await code(it.node.list())).toBe("depot_no_config");
     expect(await code(it.node.put(a, fence(1), A.length, stream(A)))).toBe("depot_no_config");
   });
-  test("a put artifact lies on every disk under its digest, and is listed with the generation [R6][R9][R15][R16][D2]", async () => {
+  test("a put artifact is stored on every disk under its digest, and is listed with the generation [R6][R9][R15][R16][D2]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(3, [A, B]), []);
     expect(await it.node.put(a, fence(3), A.length, stream(A))).toEqual({ datasets: 2, successful_writes: 2 });
@@ -64,9 +64,9 @@ describe("the five calls", () => {
     ["of a newer generation", [a, fence(4), A.length, stream(A)], "depot_generation"],
     ["of another installation", [a, fence(3, THEIRS), A.length, stream(A)], "depot_epoch"],
     ["without an epoch", [a, { epoch: undefined, generation: 3 }, A.length, stream(A)], "depot_epoch"],
-    ["of an artifact that nobody wants", [b, fence(3), B.length, stream(B)], "depot_unwanted"],
-    ["of other bytes", [a, fence(3), A.length, stream(B)], "depot_digest_mismatch"],
-    ["of a cut body", [a, fence(3), A.length, stream(A.subarray(1))], "depot_short_body"],
+    ["of an artifact that is not desired", [b, fence(3), B.length, stream(B)], "depot_unwanted"],
+    ["with the wrong content", [a, fence(3), A.length, stream(B)], "depot_digest_mismatch"],
+    ["with a truncated body", [a, fence(3), A.length, stream(A.subarray(1))], "depot_short_body"],
     ["of too many bytes", [a, fence(3), A.length, stream(Buffer.concat([A, A]))], "depot_digest_mismatch"],
   ])("a put %s is refused and leaves nothing [R2][R16][R48][D13][D17]", async (_, args, expected) => {
     const it = await given();
@@ -74,7 +74,7 @@ describe("the five calls", () => {
     expect(await code(it.node.put(...args))).toBe(expected);
     expect(await it.walk()).toEqual([]);
   });
-  test("a copy comes from a registered node, as a job with an end [R17][R18]", async () => {
+  test("a copy from a registered peer runs as a job that completes [R17][R18]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
@@ -82,7 +82,7 @@ describe("the five calls", () => {
     expect(await it.node.job(id, 5_000)).toMatchObject({ state: "done", bytes: A.length, successful_writes: 2 });
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
   });
-  test("no other origin is ever asked for a copy [D18]", async () => {
+  test("a copy from an unregistered origin is refused without contacting it [D18]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     for (const url of ["http://127.0.0.1:7002", "http://127.0.0.1:7001.evil.example", "https://127.0.0.1:7001"])
@@ -134,7 +134,7 @@ describe("the five calls", () => {
     await it.node.put(a, fence(1), A.length, stream(A));
     expect(await wrongNames(it.folders)).toEqual([]);
   });
-  test("beyond its slots a node is busy", async () => {
+  test("a node with no free slot refuses a put with depot_busy", async () => {
     const it = await given({ slots: 1 });
     await it.node.putConfig(configOf(1, [A, B]), []);
     const slow = Object.assign(stream(A), {});
@@ -146,7 +146,7 @@ describe("the five calls", () => {
 });
 
 describe("the configuration", () => {
-  test("outlives a restart, and a stale controller is refused then too [R10][R12][R13][D3]", async () => {
+  test("survives a restart, so a stale controller is still refused [R10][R12][R13][D3]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(5, [A]), []);
     const again = await it.restart();
@@ -164,7 +164,7 @@ describe("the configuration", () => {
     await it.node.confirmConfig({ ...rest, digest: setDigest(artifacts) }, [PEER]);
     expect(writes).toHaveLength(before);
   });
-  test("after a pass nothing looks at the disks until the configuration changes [R24]", async () => {
+  test("triggers a new scan of the disks only when it changes [R24]", async () => {
     let looks = 0;
     const it = await given({ fault: (operation) => operation === "list" && void (looks += 1) });
     await it.node.putConfig(configOf(5, [A]), []);
@@ -186,9 +186,9 @@ describe("the configuration", () => {
     ["garbage", "not json"],
     ["empty", ""],
     ["zero bytes", "\0".repeat(300)],
-    ["another list than was written", undefined],
+    ["an altered artifact list", undefined],
   ])(
-    "an unreadable one (%s) is an error, not an absence: nothing is deleted before the next higher one [D9][D16]",
+    "is an error when unreadable (%s), and deletions resume only one generation after its replacement [D9][D16]",
     async (_, text) => {
       const it = await given();
       await withA(it, 5);
@@ -207,7 +207,7 @@ describe("the configuration", () => {
       expect(await it.walk()).toEqual([`0/trash/${a}`, `1/trash/${a}`]);
     },
   );
-  test("a node with files and without configuration or epoch takes none until a person adopts it [D9]", async () => {
+  test("is refused by a node that has files but no configuration or epoch, until an operator adopts it [D9]", async () => {
     const it = await given();
     await withA(it, 5);
     for (const folder of it.folders)
@@ -235,7 +235,7 @@ describe("the configuration", () => {
     await rm(it.folders[0] ?? "", { recursive: true });
     const again = await it.restart();
     expect(again.config()).toMatchObject({ generation: 4 });
-    // a stale controller is at 4 and may confirm it, but nothing goes by its word
+    // A stale controller may confirm generation 4, but that must not delete anything.
     await again.putConfig(configOf(4, [A]), []);
     await again.reconcile();
     expect((await it.walk()).filter((name) => name.includes("trash"))).toEqual([]);
@@ -275,7 +275,7 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
   });
-  test("ends after the grace time [R22][D22]", async () => {
+  test("empties the trash after the grace period [R22][D22]", async () => {
     const it = await given();
     await withA(it, 1);
     await it.node.putConfig(configOf(2, [B]), []);
@@ -297,7 +297,7 @@ describe("deletion", () => {
     expect(await it.walk()).toEqual([`0/artifacts/${a}`, `1/artifacts/${a}`, `1/trash/${b}`]);
   });
   test("an unlink decided at generation 2 never removes an artifact that generation 3 needs [R23]", async () => {
-    // the reconciler is held right before its rename; meanwhile 3 wants A again and the writer of 1 has landed
+    // The reconciler is blocked just before it moves A to the trash. Meanwhile generation 3 desires A again.
     let reached = Promise.withResolvers<void>();
     const go = Promise.withResolvers<void>();
     const fault: Fault = async (operation, path) => {
@@ -315,14 +315,14 @@ describe("deletion", () => {
     go.resolve();
     await wantedAgain;
     await deleting;
-    // from the moment that 3 is in force, a listed copy stays
+    // Once generation 3 is applied, a listed copy must stay.
     const listed = (await it.node.list()).list;
     await it.node.reconcile();
     const later = (await it.node.list()).list;
     for (const sha256 of Object.keys(listed)) expect(Object.keys(later)).toContain(sha256);
     expect(later).toEqual({ [a]: 1 });
   });
-  test("a put that was admitted at an older generation does not land after it [D13]", async () => {
+  test("a put is not committed if the generation changes after it was admitted [D13]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), []);
     const { PassThrough } = await import("node:stream");
@@ -357,14 +357,14 @@ describe("disks that fail", () => {
         ? then()
         : undefined;
   test.each<[string, Fault]>([
-    ["no room at create", onDisk0("create", () => Promise.reject(osError("ENOSPC")))],
-    ["no room while writing", onDisk0("append", () => Promise.reject(osError("ENOSPC")))],
+    ["a full disk at create", onDisk0("create", () => Promise.reject(osError("ENOSPC")))],
+    ["a full disk while writing", onDisk0("append", () => Promise.reject(osError("ENOSPC")))],
     ["an I/O error while writing", onDisk0("append", () => Promise.reject(osError("EIO")))],
     ["a failing fsync", onDisk0("sync", () => Promise.reject(osError("EIO")))],
     ["a write that hangs", onDisk0("append", () => new Promise(() => undefined))],
     ["a write that stores other bytes", onDisk0("append", () => bytesOf("z"))],
     ["a rename that fails", onDisk0("rename", () => Promise.reject(osError("EIO")))],
-  ])("%s: the other disk finishes the put [D2][D27][D28]", async (name, fault) => {
+  ])("after %s on one disk, the other disk finishes the put [D2][D27][D28]", async (name, fault) => {
     // The limit also applies to the good disk, whose real fsync may be slow.
     const it = await given({ fault, ...(name.endsWith("hangs") && { diskTimeoutMs: 3_000 }) });
     await it.node.putConfig(configOf(1, [A]), []);
@@ -373,7 +373,7 @@ describe("disks that fail", () => {
     expect(await readAll(it.node, a)).toEqual(A);
     expect(await wrongNames(it.folders)).toEqual([]);
   });
-  test("no room anywhere is 507 and leaves nothing [D28]", async () => {
+  test("a put fails with depot_full and leaves no file when all disks are full [D28]", async () => {
     let full = false;
     const it = await given({
       fault: (operation) => full && operation === "append" && Promise.reject(osError("ENOSPC")),
@@ -422,7 +422,7 @@ describe("disks that fail", () => {
     await rm(it.folders[1] ?? "", { recursive: true });
     expect((await it.restart()).config()).toMatchObject({ generation: 2 });
   });
-  test("a new node one of whose disks cannot be read takes no configuration before a person adopts it", async () => {
+  test("a new node refuses a configuration while one of its disks is unreadable", async () => {
     let broken = true;
     const it = await given({ fault: (_, path) => broken && path.includes("/0/") && Promise.reject(osError("EIO")) });
     expect(await code(it.node.putConfig(configOf(1, [A]), []))).toBe("depot_config_unreadable");

@@ -1,7 +1,7 @@
 /**
  * A depot node: the replication calls, implemented over its disks. A configuration applies only once it is durable.
- * Each write carries generation and epoch, which are checked again at commit. A desired artifact is never deleted,
- * and without a trusted configuration nothing is.
+ * Each write carries generation and epoch, which are checked again at commit. A desired artifact is never deleted, and
+ * nothing is deleted without a trusted configuration.
  */
 import type { Readable } from "node:stream";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
@@ -32,16 +32,16 @@ export type DepotNode = Report & {
   putConfig(next: DepotConfig, peers: Peers): Promise<void>;
   confirmConfig(next: ProposedConfig, peers: Peers): Promise<void>;
   put(sha256: string, fence: Fence, size: number | undefined, body: Readable, offset?: number): Promise<PutAnswer>;
-  /** Bytes that an earlier transfer of it left here. */
+  /** The number of bytes kept from an interrupted transfer of this artifact. */
   partial(sha256: string): Promise<number>;
-  /** Resolves once the source answered. The source must be a registered node. */
+  /** Resolves once the source has responded. The source must be a registered node. */
   copyFromDepot(sha256: string, fence: Fence, depotBaseUrl: string): Promise<Job>;
   job(id: string, waitMs: number): Promise<Job | undefined>;
-  /** Ends a job. Undefined when it is not known (any more). */
+  /** Cancels a job. Returns undefined if the job is unknown or no longer kept. */
   cancel(id: string): Job | undefined;
   /** After a client's checksum mismatch: verifies all copies, and quarantines and repairs the corrupt ones. */
   suspect(sha256: string): Promise<Suspected>;
-  /** The depot read call: content, whatever the configuration says. */
+  /** Opens a stored artifact for reading, even if the configuration does not list it. */
   open(sha256: string): Promise<OpenedArtifact | undefined>;
   /** An operator confirms that these files belong to this installation. */
   adopt(epoch: string, released?: readonly string[]): Promise<void>;
@@ -58,16 +58,16 @@ export type DepotNode = Report & {
 export type NodeOptions = {
   disks: readonly string[];
   fs: DepotFs;
-  /** Reads from the node whose read listener has this origin. */
+  /** Returns a reader for the peer whose read listener is at `origin`. */
   readFrom: (origin: string) => ReadSource;
   log: (message: string, fields: object) => void;
   monotonicMs: () => number;
   trashGraceMs: number;
   reconcileEveryMs: number;
   diskTimeoutMs: number;
-  /** Transfers into the node at a time. */
+  /** Maximum concurrent incoming transfers. */
   slots: number;
-  /** How many more may wait for a slot. Default none. */
+  /** How many transfers may wait for a slot. Default 0. */
   queue?: number;
   /** Total inbound bandwidth. Default: unlimited. */
   intake?: Bandwidth;
@@ -80,7 +80,7 @@ export type NodeOptions = {
 };
 
 const TRIES_PER_SOURCE = 3;
-/** Shorter than the silence after which a client gives up. */
+/** The longest wait for a slot. It must be shorter than the client's idle timeout. */
 export const QUEUE_MS = 5_000;
 
 export function createDepotNode(options: NodeOptions): DepotNode {
@@ -140,7 +140,7 @@ export function createDepotNode(options: NodeOptions): DepotNode {
   };
 }
 
-/** The parts of a node, tied together by the two locks. */
+/** Creates the node's components, which share the configuration lock and the per-digest locks. */
 function assemble(options: NodeOptions) {
   const { log, fs, diskTimeoutMs, monotonicMs, floor = FLOOR, meter = createMeter(), intake = UNLIMITED } = options;
   const slots = createSlots({ size: options.slots, queue: options.queue ?? 0, waitMs: QUEUE_MS });

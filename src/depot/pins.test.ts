@@ -1,4 +1,4 @@
-/** Pinned artifacts and those in use: no configuration takes them away by mistake. */
+/** No configuration can delete a pinned artifact by mistake. */
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
@@ -24,7 +24,7 @@ const nodes: TestNode[] = [];
 afterEach(async () => {
   for (const node of nodes.splice(0)) await node.remove();
 });
-/** Both artifacts wanted at generation 5, `a` held. */
+/** A node at generation 5 that stores both artifacts, with `a` pinned. */
 async function given(options: Parameters<typeof createTestNode>[0] = {}): Promise<TestNode> {
   const it = await createTestNode(options);
   nodes.push(it);

@@ -20,7 +20,10 @@ afterEach(async () => {
   for (const node of nodes.splice(0)) await node.remove();
 });
 
-/** Does `work`, and dies before its `at`th file operation. Whether it got there. */
+/**
+ * Runs `work`, crashes the node before file operation number `at`, and restarts it. `died` is false if `work` finished
+ * first.
+ */
 async function dies(
   death: Death,
   at: number,
@@ -47,12 +50,12 @@ async function dies(
     () => false,
   );
   left = undefined;
-  if (!died) disks.cutPower(seededChoose(at)); // right after the answer
+  if (!died) disks.cutPower(seededChoose(at)); // power cut right after the response
   await it.restart();
   return { it, disks, answered, died };
 }
 
-/** Once for each operation, until one comes that the work does not get to. */
+/** Repeats `work` with a crash at each of its file operations in turn. Returns the number of operations. */
 async function atEach(
   death: Death,
   before: (it: TestNode, disks: ForgetfulDisks) => Promise<void>,
@@ -127,7 +130,7 @@ describe.each(DEATHS)("%s at every operation", (death) => {
     await atEach(death, withA, drop, async (mortal) => {
       const { it } = mortal;
       await it.node.putConfig(configOf(2, [B]), []);
-      await it.node.putConfig(configOf(3, [B]), []); // a ledger that was torn keeps everything for one generation
+      await it.node.putConfig(configOf(3, [B]), []); // a partly written ledger blocks deletions for one generation
       await it.node.reconcile();
       expect(namesOf(mortal, "artifacts")).toEqual([[], []]);
       it.clock.ms += GRACE_MS;
@@ -136,7 +139,7 @@ describe.each(DEATHS)("%s at every operation", (death) => {
     });
   });
 
-  test("of a deletion, and the artifact is wanted again: it is listed only if it is there, and then stays", async () => {
+  test("of a deletion: an artifact that is desired again is listed only if it exists, and then stays", async () => {
     const drop = async (it: TestNode): Promise<void> => {
       await it.node.putConfig(configOf(2, [B]), []);
       await it.node.reconcile();
@@ -168,11 +171,11 @@ test("a power cut right after an acknowledgment loses no acknowledged data [D2]"
   }
 });
 
-test("a configuration that is acknowledged after a kill in the middle of it would outlast a power cut", async () => {
+test("a configuration that is resent after a kill mid-write is durable once acknowledged", async () => {
   const putSecond = (it: TestNode) => it.node.putConfig(configOf(2, [A, B]), []);
   const putFirst = (it: TestNode) => it.node.putConfig(configOf(1, [A]), []);
   await atEach("the process is killed", putFirst, putSecond, async ({ it, disks }) => {
-    await putSecond(it); // writes nothing where the new process found it already
+    await putSecond(it); // skips disks on which the new process already found it
     for (const disk of disks.paths.keys())
       expect(JSON.parse(String(disks.read(disk, "artifact-config.json", "lasting")))).toMatchObject({ generation: 2 });
   });

@@ -51,9 +51,9 @@ test("a partial put is kept for ten minutes by the node's clock, then removed", 
 });
 
 test.each([
-  ["those that the disks did not have yet", "append"],
-  ["those that came before the node had looked at its disks", "sizeOf"],
-])("bytes received before an interruption are kept, also %s [D25]", async (_, waitsAt) => {
+  ["bytes not yet written to disk", "append"],
+  ["bytes that arrived before the node checked its disks", "sizeOf"],
+])("bytes received before an interruption are kept, including %s [D25]", async (_, waitsAt) => {
   // writes wait until the connection is gone
   const [writing, gone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let slow = false;

@@ -20,7 +20,7 @@ export type Wanted = {
 };
 type Deps = {
   store: DiskStore;
-  /** A disk got a copy again from its sibling. */
+  /** Called after a copy was restored to `disk` from another disk. */
   onRepaired: (sha256: string, disk: string) => void;
   locks: ReturnType<typeof createHashLocks>;
   configLock: ReturnType<typeof createReadWriteLock>;

@@ -28,7 +28,7 @@ export type RunningDepot = {
 type Log = (message: string, fields: object) => void;
 type Listener = DepotSettings["control"];
 
-/** Resolves when both listeners answer. */
+/** Resolves when the listeners accept connections. */
 export async function runDepot(settings: DepotSettings, log: Log): Promise<RunningDepot> {
   const [controlToken, readToken] = await Promise.all([
     openToken(settings.control, log),
@@ -97,7 +97,7 @@ export async function askStatus({ control, read }: DepotSettings): Promise<NodeS
   }
 }
 
-/** Where the listener is reached from its own machine. */
+/** The listener's URL for clients on the same machine. A wildcard address becomes loopback. */
 function addressOf({ listen: { host, port }, tls }: Listener): string {
   const reached = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
   return `${tls ? "https" : "http"}://${reached.includes(":") ? `[${reached}]` : reached}:${port}`;

@@ -43,7 +43,7 @@ async function flip(path: string): Promise<void> {
   await writeFile(path, bytes);
 }
 
-test("a deep scrub reads every byte of every copy, at its pace, and remembers when", async () => {
+test("a deep scrub reads every byte of every copy, is rate-limited, and records its end time", async () => {
   const it = await given();
   it.clock.ms = DAY;
   expect(await scrub(it, "deep")).toEqual({
@@ -64,8 +64,8 @@ test("a light scrub compares sizes and reads nothing", async () => {
 
 test.each([
   ["a flipped bit", flip, { right: 5, wrong: 1 }],
-  ["a cut file", (path: string) => truncate(path, 10), { right: 5, wrong: 1 }],
-  ["a copy that is gone", (path: string) => rm(path), { right: 5, missing: 1 }],
+  ["a truncated file", (path: string) => truncate(path, 10), { right: 5, wrong: 1 }],
+  ["a deleted copy", (path: string) => rm(path), { right: 5, missing: 1 }],
 ])("%s is found, quarantined and replaced from the sibling disk [D33]", async (_, damage, found) => {
   const it = await given();
   await damage(copy(it, 0, a));
@@ -123,11 +123,11 @@ test("an interrupted scrub resumes", async () => {
   expect(it.node.scrub.status().deepEndedAt).not.toBeNull();
 });
 
-test("a disk that fails meanwhile is left out, and the other's copies are read", async () => {
+test("a scrub skips a disk that fails, and still reads the other disk's copies", async () => {
   let broken = false;
   const it = await given({
     fault: (operation, path) => {
-      // the disk is tried again meanwhile, and is as it was
+      // The probe fails too, so that the reconciler cannot return the disk to service.
       if (broken && path.includes("/0/") && (operation === "sizeOf" || path.endsWith(".probe"))) throw osError("EIO");
     },
   });

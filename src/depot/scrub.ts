@@ -26,7 +26,7 @@ import { replaceFile } from "./disk/replace-file.ts";
 export type Scrub = {
   /** Starts a scrub, or continues a running one of this kind. `deep` replaces `light`. */
   begin(kind: ScrubKind): void;
-  /** Resolves when nothing runs any more. */
+  /** Resolves when no scrub is running or requested. */
   idle(): Promise<void>;
   status(): ScrubStatus;
   /** Bytes read since the node started. */
@@ -51,7 +51,7 @@ type Deps = ScrubOptions & {
 };
 
 export const SCRUB_FILE = "scrub.json";
-/** So many artifacts are read again, at most, after a restart. */
+/** Progress is saved after this many artifacts, which limits the work that a restart repeats. */
 const SAVE_EVERY = 100;
 const time = z.number().optional();
 const saved = z.strictObject({
@@ -167,7 +167,7 @@ class Scrubber implements Scrub {
 
 const timeOf = (ms: number | undefined): string | null => (ms === undefined ? null : new Date(ms).toISOString());
 
-/** Each disk's copy. One that is missing or wrong is left to the reconciler. */
+/** Checks the artifact on each healthy disk. The reconciler repairs missing or corrupt copies. */
 async function checkCopies(
   { store, wanted, pace, onMissing, log }: Deps,
   sha256: string,

@@ -31,7 +31,7 @@ const generation = z.int().nonnegative();
 const epoch = z.uuid();
 const peers = z.array(z.url()).max(2_000);
 
-/** The whole configuration. */
+/** The full form of a configuration. `confirmBody` is the short form. */
 export const configBody = z
   .strictObject({
     epoch,
@@ -56,13 +56,13 @@ export const configBody = z
     (c) => c.sizes === undefined || c.sizes.length === c.artifacts.length,
     "`sizes` must have one entry per artifact",
   );
-/** The short form: "you have this already" (answered 428 when the node does not). */
+/** The short form of a configuration, which names it by digest. A depot that does not have it responds with 428. */
 export const confirmBody = z.strictObject({
   epoch,
   generation,
   digest,
   peers,
-  /** `setDigest` of the held artifacts, when the sender says what is held. */
+  /** `setDigest` of the pinned artifacts. Absent if the sender does not specify pins. */
   heldDigest: digest.optional(),
 });
 
@@ -79,7 +79,10 @@ export const listAnswer = z.object({
   /** The position of the latest finding. A caller that is behind fetches the status. */
   findings: findingsMark.optional(),
 });
-/** The same in two bits per artifact, in the order of the set that `?digest=` names (`packCopies`, base64). */
+/**
+ * Like `listAnswer`, but with two bits per artifact (`packCopies`, base64), in the order of the set that `?digest=`
+ * names.
+ */
 export const bitsAnswer = listAnswer.omit({ list: true }).extend({ bits: z.base64() });
 /** After an interrupted put, the next one resumes at the offset that `partial` reports. */
 export const putQuery = z.object({ offset: z.coerce.number().int().nonnegative().default(0) });
@@ -117,6 +120,6 @@ function isSubset(some: readonly string[], all: readonly string[]): boolean {
   return some.every((sha256) => known.has(sha256));
 }
 
-/** Identity of a set of digests, whatever their order. */
+/** An order-independent hash of a set of digests. */
 export const setDigest = (artifacts: readonly string[]): string =>
   createHash("sha256").update(canonicalSet(artifacts)).digest("hex");

@@ -23,7 +23,7 @@ test.each([
   ["legacy signature text", BRAND.legacySignature, "legacy signature format not supported (needs online Rekor)"],
   ["unsupported package text", BRAND.unsupportedPackage, "unsupported package"],
   ["OIDC issuer", CONTRACT_DEFAULTS.oidcIssuer, "https://token.actions.githubusercontent.com"],
-])("%s is the contract's [U39][U54][U95]", (_, ours, contract) => {
+])("the constant for %s matches the protocol contract [U39][U54][U95]", (_, ours, contract) => {
   expect(ours).toBe(contract);
 });
 
@@ -45,11 +45,11 @@ test.each([
   ["YAML bytes 64 MiB", CONTRACT_DEFAULTS.maxYamlBytes, 67_108_864],
   ["file 4 MiB", CONTRACT_DEFAULTS.maxFileBytes, 4_194_304],
   ["updater capabilities", UPDATER_CAPABILITIES, 0x1 | 0x8 | 0x10 | 0x800 | 0x2000],
-])("default: %s [R29][G32][G33][U20][U36][U66][U74][U82]", (_, ours, contract) => {
+])("the default matches the protocol contract: %s [R29][G32][G33][U20][U36][U66][U74][U82]", (_, ours, contract) => {
   expect(ours).toBe(contract);
 });
 
-test("the steps of an attempt are the contract's, in its order [U60]", () => {
+test("the steps of an attempt and their order match the protocol contract [U60]", () => {
   expect(STEPS).toEqual(["downloading", "verifying", "installing", "restarting", "health_check", "rolling_back"]);
 });
 

@@ -18,7 +18,7 @@ export const BRAND = {
     installMethod: "dev.myriarch.updater.install_method",
     serverEndpoint: "dev.myriarch.updater.server_endpoint",
     imageCollectorVersion: "dev.myriarch.updater.image_collector_version",
-    /** The distribution that the updater manages. Like the next two, not sent by updaters of 0.1.0. */
+    /** The distribution that the updater manages. Updaters of 0.1.0 send neither this attribute nor the next two. */
     distribution: "dev.myriarch.updater.distribution",
     /** `true` or `false`, as text: whether any collector version is active on the host. */
     collectorInstalled: "dev.myriarch.updater.collector_installed",
@@ -35,7 +35,10 @@ export const BRAND = {
   configHandover: { capability: "dev.myriarch.config-handover", type: "config" },
   /** The custom messages with which an updater reports its collector's throughput, and the server asks for more reports. */
   dataFlow: { capability: "dev.myriarch.data-flow", reportType: "report", watchType: "watch" },
-  /** In the updater's health. The status of its child `restarts` is the number of unexpected restarts in the last hour. */
+  /**
+   * A component in the updater's health report. The status of its child `restarts` is the number of unexpected restarts
+   * in the last hour.
+   */
   collectorComponent: "dev.myriarch.collector",
   restartsChild: "restarts",
   /** The predicate type of the in-toto statement that a cosign key signs for a release. */
@@ -49,7 +52,7 @@ export const BRAND = {
 /** Capabilities of the updater: status, packages, package statuses, health, heartbeat. */
 export const UPDATER_CAPABILITIES = 0x2819;
 
-/** Defaults that the contract states; configuration may change them, code may not. */
+/** Defaults that are part of the protocol contract. Users can override them, but the values here must not change. */
 export const CONTRACT_DEFAULTS = {
   maxArchiveBytes: 1024 ** 3,
   idleTimeoutMs: 60_000,

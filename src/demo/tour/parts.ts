@@ -10,7 +10,7 @@ import { hostComplaints } from "./host-facts.ts";
 
 export const FLEET = "demo";
 export const FLEET_FILE = "fleets/demo.yaml";
-/** Between two requests of a wait that takes many seconds. */
+/** Poll interval for waits that take many seconds. */
 const SLOW_MS = 500;
 const VERSION_PATH = ["spec", "version", "target"];
 
@@ -22,7 +22,6 @@ type GitStatus = {
   issues?: { code: string; file: string; line: number; message: string }[];
 };
 
-/** Sets the fleet's version; the first time the fleet's file is put into the repository. */
 export const setVersion = (work: string, version: string): Promise<void> =>
   editYaml(join(work, FLEET_FILE), VERSION_PATH, version);
 
@@ -54,7 +53,7 @@ export async function describeRollout({ api }: Pick<Tour, "api">, n: number): Pr
   return `${FLEET}/${n} ${state}: ${reason}; ${phases.map(([phase, count]) => `${phase} ${count}`).join(", ")}; next: ${next?.what ?? "nothing"}`;
 }
 
-/** Waits until a wave of the rollout waits for an approval, and returns its name. A pause or an end fails at once. */
+/** Waits until a wave needs approval, and returns its name. Fails immediately if the rollout pauses or ends. */
 export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
   tour.facts.until(
     `rollout ${FLEET}/${n}: the canary succeeded, and the second wave is waiting for approval`,
@@ -78,7 +77,10 @@ export const finish = (tour: Pick<Tour, "api" | "facts">, n: number, state: Roll
     { withinMs: 240_000, againMs: SLOW_MS, seen: () => describeRollout(tour, n) },
   );
 const UNWANTED: readonly Rollout["state"][] = ["paused", "failed", "aborted", "superseded", "rolled_back", "succeeded"];
-/** Paused or ended: waiting brings no progress. A hold for lack of evidence lifts when the hosts have reconnected. */
+/**
+ * Whether the rollout is paused or has ended. A `no_evidence` hold does not count, because it lifts when the hosts
+ * reconnect.
+ */
 export const hasStopped = ({ state, holds }: Pick<Rollout, "state" | "holds">): boolean =>
   UNWANTED.includes(state) && !(state === "paused" && Object.keys(holds).join() === "no_evidence");
 
@@ -88,7 +90,7 @@ export async function approveAndFinish(tour: Tour, n: number, state: Rollout["st
   await finish(tour, n, state);
 }
 
-/** The collectors' own reports, and the demo hosts from outside. */
+/** Checks that all collectors report `version`, and that the demo hosts' files and binaries confirm it. */
 export async function everybodyRuns(tour: Tour, version: string): Promise<void> {
   const { facts, api, stage } = tour;
   const total = stage.simulated + stage.hosts.length;
@@ -111,7 +113,7 @@ export async function historyIsClosed({ facts, temporal }: Tour, n: number): Pro
   });
 }
 
-/** About a second apart, which gives the planner time to start a rollout that it should not. */
+/** Syncs Git `times` times, a second apart, so that a faulty planner has time to start an unexpected rollout. */
 export async function syncAgain({ facts, api }: Tour, times: number): Promise<void> {
   for (let i = 0; i < times; i += 1) {
     const before = (await gitStatus(api)).checkedAt;

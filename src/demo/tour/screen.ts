@@ -9,8 +9,10 @@ const BAR = 40;
 
 export type LiveDisplay = { stop(): void };
 
-/** Draws until `stop`. On a terminal the picture is drawn in place; elsewhere only changes are printed.
- * `serverFailure`: why the server is down, if its log says so. */
+/**
+ * Redraws until `stop` is called: in place on a terminal, otherwise by printing each change. `serverFailure` returns
+ * the reason from the server's log when the server is down.
+ */
 export function showLive(
   api: TourApi,
   links: readonly string[],

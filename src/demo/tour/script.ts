@@ -1,6 +1,6 @@
 /**
- * The scripted tour: one commit after the other, each fact checked from outside (files on the demo hosts, `--version` of
- * the binaries that run, the API, Temporal's history). It reads like the story that the README tells.
+ * The scripted tour, which follows the README. It makes a series of commits and checks each result from outside: files
+ * on the demo hosts, `--version` of the running binaries, the API and Temporal's history.
  */
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
@@ -35,7 +35,8 @@ import { recordHistories } from "./record.ts";
 import { waitForWindow } from "./wait-for-window.ts";
 
 /**
- * Runs the whole tour on a stage whose hosts were started. Throws `FactFailed` with the first fact that does not hold. `recordTo`: a folder for the histories.
+ * Runs the tour. The stage's hosts must already be running. Throws `FactFailed` at the first failed check. `recordTo`
+ * is a folder to write the workflow histories to.
  */
 export async function runTour(stage: Stage, say: (line: string) => void, recordTo?: string): Promise<void> {
   const facts = createFacts(say, () => performance.now());

@@ -12,7 +12,7 @@ const EVERY_DAY = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 export async function waitForWindow(tour: Tour, n: number, version: string): Promise<void> {
   const { facts, api, stage } = tour;
   facts.chapter("A change waits for its maintenance window, and starts when the clock is moved forward");
-  // at least an hour away, however long this takes
+  // The window opens at least an hour from now, so a slow run cannot reach it.
   const opensMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS + HOUR_MS;
   await commitWithWindow(tour, opensMs);
   await facts.until(

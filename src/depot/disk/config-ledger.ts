@@ -22,7 +22,7 @@ const entry = z.strictObject({
   artifacts: z.array(z.string()),
   sizes: z.array(z.int().nonnegative()).optional(),
   peers: z.array(z.string()),
-  /** Nothing is deleted while the generation is not above this one. */
+  /** No artifact is deleted until the generation exceeds this value. */
   keepUpTo: z.int().optional(),
   held: z.array(z.string()).default([]),
   heldDigest: z.string().optional(),
@@ -53,7 +53,7 @@ type OnDisk = { path: string; config: Read<LedgerEntry>; epoch: Read<string>; pi
 export type Loaded = {
   state: LedgerState;
   pins: Pins;
-  /** Disks that do not have the configuration that counts. */
+  /** Disks that lack the newest configuration. */
   behind: Disk[];
   doubts: string[];
 };
@@ -131,7 +131,7 @@ function parseEntry(text: string): LedgerEntry {
   return read;
 }
 
-/** Writes the entry to every disk given. Resolves with those on which it is durable now. */
+/** Writes the entry to all `disks`, and returns the disks on which it is now durable. */
 export async function saveLedger(disks: readonly Disk[], next: LedgerEntry): Promise<Disk[]> {
   const results = await Promise.allSettled(
     disks.map(async (disk) => {
@@ -148,7 +148,7 @@ export async function saveLedger(disks: readonly Disk[], next: LedgerEntry): Pro
 const savePins = (disk: Disk, { epoch, generation, held }: Pins & { epoch: string }): Promise<void> =>
   replaceFile(disk, PINS_FILE, { v: 1, epoch, generation, held });
 
-/** Remembers the installation on disks that hold files of an unknown one (`adopt`). */
+/** Writes the installation's epoch and the pins. `adopt` uses it when the depot has no readable configuration. */
 export async function saveEpoch(disks: readonly Disk[], epoch: string, held: Pins): Promise<void> {
   for (const disk of disks) {
     await replaceFile(disk, INSTALLATION, { v: 1, epoch });

@@ -20,35 +20,39 @@ export type OpenedArtifact = {
    */
   read(start: number, end: number): AsyncGenerator<Uint8Array>;
 };
-/** What one disk has under a digest. */
+/** The result of checking one disk's copy of an artifact. */
 export type Checked = "right" | "wrong" | "missing" | "unreadable";
 export type Check = {
-  /** Undefined when it is not known. */
+  /** The expected size in bytes, or undefined if unknown. */
   size: number | undefined;
-  /** Given: all bytes are read, at this pace. Otherwise only the size is compared. */
+  /**
+   * If set, the checksum is verified too, and this function throttles the read. Otherwise only the size is compared.
+   */
   pace?: (bytes: number) => Promise<void>;
 };
 type Repaired = { upload: Upload; prepared: Prepared[] };
 export type DiskStore = {
   disks: readonly Disk[];
   healthy(): Disk[];
-  /** Disks that hold the artifact, at the right size when it is known. */
+  /** The disks that have the artifact. If `size` is given, a copy must match it. */
   copies(sha256: string, size?: number): Promise<Disk[]>;
   begin(): Promise<Upload>;
   /**
    * Renames a finished upload into place. Returns the disks on which it is durable, and fails if there are none. A file
-   * left on another disk counts only after `settle`.
+   * on a disk where the commit failed counts as a copy only after `settle`.
    */
   commit(sha256: string, prepared: readonly Prepared[]): Promise<Disk[]>;
   /** Verifies the files that a failed commit may have left on a healthy disk. Intact copies then count. */
   settle(disk: Disk): Promise<void>;
-  /** Undefined when no disk has it. A disk that fails before the first byte is replaced by its sibling. */
+  /**
+   * Returns undefined if no disk has the artifact. If a disk fails before the first byte, the read uses another disk.
+   */
   open(sha256: string, size?: number): Promise<OpenedArtifact | undefined>;
   /** Verifies one copy and returns whether it is intact. A corrupt one is quarantined. */
   verify(sha256: string, disk: Disk): Promise<boolean>;
   /** Like `verify`, with the detail that a scrub needs. */
   check(sha256: string, disk: Disk, how: Check): Promise<Checked>;
-  /** Copies from a disk that has it to one that lacks it, checked on the way, ready for `commit`. */
+  /** Copies an artifact between disks and verifies it. The result is ready for `commit`. */
   prepareRepair(sha256: string, from: Disk, to: Disk): Promise<Repaired>;
   /** Whether a temporary file is being written now. */
   beingWritten(temp: string): boolean;
@@ -129,7 +133,7 @@ async function checkCopy(sha256: string, disk: Disk, { size, pace }: Check, quar
     return "wrong";
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    return error.missing ? "missing" : "unreadable"; // taken away while it was read, or the disk failed
+    return error.missing ? "missing" : "unreadable"; // deleted during the read, or the disk failed
   }
 }
 
@@ -145,7 +149,7 @@ async function copyTo(upload: Upload, sha256: string, read: OpenedArtifact["read
 
 const nameOn = (disk: Disk, sha256: string): string => join(disk.artifacts, sha256);
 
-/** A disk that fails is skipped: it is known as failed from then on. */
+/** Returns undefined on a disk error. `Disk.run` has already ejected the disk if the error was serious. */
 async function skipFailing<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
@@ -194,7 +198,7 @@ async function commit(
   throw failure("depot_io", { message: cause?.message ?? "no disk has a verified copy to commit" }, cause);
 }
 
-/** Reads it once more under the lock: a writer may have replaced it with right bytes meanwhile. */
+/** Verifies the copy again under the lock, because a writer may have replaced it with an intact one meanwhile. */
 const quarantineIfCorrupt = (locks: Locks, sha256: string, disk: Disk): Promise<boolean> =>
   locks.hold(sha256, async () => {
     if ((await digestOnDisk(disk, nameOn(disk, sha256))) === sha256) return false;

@@ -15,7 +15,7 @@ export type Disk = {
   readonly quarantine: string;
   /** Undefined while the disk is healthy. */
   failure(): string | undefined;
-  /** Runs one operation, bounded in time. Anything but "no room" and "no such file" ejects the disk. */
+  /** Runs one operation with a timeout. Any error that is not in `HARMLESS` ejects the disk. */
   run<T>(what: string, work: (fs: DepotFs) => Promise<T>): Promise<T>;
   /** Creates and syncs the folders and writes a byte. Afterwards the disk is healthy, or the error says why not. */
   tryAgain(): Promise<void>;
@@ -26,7 +26,7 @@ export type Disk = {
 /** Errors that say nothing about the disk's health. */
 const HARMLESS = new Set(["ENOSPC", "EDQUOT", "ENOENT", "EEXIST"]);
 
-/** A disk that has not been tried yet: call `tryAgain` first. */
+/** The disk starts as failed. Call `tryAgain` before using it. */
 export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailure: (error: Error) => void): Disk {
   let failed: string | undefined = "not checked yet";
   let hanging = 0;
@@ -79,7 +79,7 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
         // A kill between rename and fsync leaves a configuration that is readable but not yet durable.
         await bounded("sync", () => fs.syncFolder(path));
       } catch (error) {
-        failed = error instanceof Error ? error.message : String(error); // what is shown is the newest cause
+        failed = error instanceof Error ? error.message : String(error); // report the latest cause
         throw error;
       }
       failed = undefined;

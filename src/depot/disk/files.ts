@@ -3,9 +3,9 @@ import { constants } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, stat, statfs, unlink } from "node:fs/promises";
 
 export type DepotFile = {
-  /** Writes all of it at the end. */
+  /** Appends the entire chunk. */
   append(chunk: Uint8Array): Promise<void>;
-  /** Reads at `position`; fewer bytes than asked for only at the end. */
+  /** Reads at `position` and returns the byte count. A short read happens only at the end of the file. */
   read(into: Uint8Array, position: number): Promise<number>;
   size(): Promise<number>;
   sync(): Promise<void>;
@@ -13,17 +13,16 @@ export type DepotFile = {
 };
 export type DepotFs = {
   makeFolder(path: string): Promise<void>;
-  /** Names in a folder. */
   list(path: string): Promise<string[]>;
   /** Size in bytes; undefined when there is no such file. */
   sizeOf(path: string): Promise<number | undefined>;
   /** A new file for writing; fails if it exists. */
   create(path: string): Promise<DepotFile>;
   open(path: string): Promise<DepotFile>;
-  /** The whole of a small file; undefined when there is none. */
+  /** Reads a small file into memory. Returns undefined if it does not exist. */
   readWhole(path: string): Promise<Buffer | undefined>;
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file; one that is gone already is fine. */
+  /** Removes a file. A missing file is not an error. */
   remove(path: string): Promise<void>;
   /** Makes renames and removals in a folder durable. */
   syncFolder(path: string): Promise<void>;

@@ -1,6 +1,7 @@
 /**
- * Two locks make "check again, then change" one critical section. The gate is shared by file changes and exclusive
- * for configuration changes. One mutex per digest serializes writers, quarantining readers and the reconciler.
+ * Two locks make "check again, then change" one critical section. File changes take the read-write lock in shared mode,
+ * and configuration changes take it exclusively. One mutex per digest serializes writers, quarantining readers and the
+ * reconciler.
  */
 type Release = () => void;
 

@@ -17,7 +17,7 @@ export async function replaceFile(disk: Disk, name: string, content: object): Pr
       }
       await fs.rename(temp, join(disk.path, name));
     } catch (error) {
-      await fs.remove(temp).catch(() => undefined); // no room; a disk that fails is cleaned when it is back
+      await fs.remove(temp).catch(() => undefined); // a failed disk is cleaned up after it recovers
       throw error;
     }
     await fs.syncFolder(disk.path);

@@ -63,7 +63,7 @@ const json = (method: string, body: unknown): RequestInit => ({
 });
 
 describe("a depot over HTTP", () => {
-  test("the client's calls: configure, put, list, read, copy, wait for the job", async () => {
+  test("the client can configure, put, list and read, and gets error codes for bad copies and unknown jobs", async () => {
     const { it, client, readUrl } = await given();
     const fence = { epoch: OURS, generation: 1 };
     await client.putConfig(configOf(1, [A]), [readUrl]);
@@ -77,7 +77,7 @@ describe("a depot over HTTP", () => {
     expect(Buffer.concat(await whole.body.toArray())).toEqual(A);
     const part = await client.read(a, 99_990);
     expect(Buffer.concat(await part.body.toArray())).toEqual(A.subarray(99_990));
-    // the second node of this test is the same program with other disks
+    // A second depot, with its own disks, tries to copy from the first.
     const other = await given();
     await other.client.putConfig(configOf(1, [A]), [readUrl]);
     it.peers.clear();
@@ -133,7 +133,7 @@ describe("a depot over HTTP", () => {
     expect(await code(client.list())).toBe("none");
   });
 
-  test("each listener has its own token; the read listener has one call [R20]", async () => {
+  test("each listener has its own token; the read listener serves only artifact reads [R20]", async () => {
     const { controlUrl, readUrl } = await given();
     expect(await status(`${controlUrl}/healthz`, {}, "")).toEqual([200, undefined]);
     for (const token of ["", READ, `${CONTROL}x`])

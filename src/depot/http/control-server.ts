@@ -22,7 +22,7 @@ import type { DepotNode, Fence } from "../node.ts";
 
 const MAX_WAIT_MS = 20_000;
 
-/** The control listener. Not listening yet. */
+/** Builds the server. The caller must call `listen`. */
 export function buildControlServer(node: DepotNode, options: ListenerOptions): FastifyInstance {
   const app = baseServer(options);
   app.addContentTypeParser("application/octet-stream", (_request, body, done) => done(null, body));
@@ -110,7 +110,7 @@ function read<S extends z.ZodType>(schema: S, body: unknown): z.output<S> {
   throw failure("invalid_request", { message: z.prettifyError(parsed.error).slice(0, 500) });
 }
 
-/** The set in its order, each digest once, sizes along with it. */
+/** Sorts and deduplicates the artifacts, keeps `sizes` aligned with them, and adds the set's digest. */
 function normalized(config: Omit<z.output<typeof configBody>, "peers">): DepotConfig & { digest: string } {
   const sizeOf = new Map(config.artifacts.map((sha256, i) => [sha256, config.sizes?.[i] ?? 0]));
   const artifacts = [...sizeOf.keys()].sort();

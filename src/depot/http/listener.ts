@@ -9,7 +9,7 @@ import { failure, isFailure, type Failure } from "../../domain/errors.ts";
 type Log = (message: string, fields: object) => void;
 type Tls = { cert: Buffer; key: Buffer };
 export type ListenerOptions = {
-  /** The one token, or a function that returns those that are accepted now. */
+  /** A fixed token, or a function that returns the currently accepted tokens. */
   token: string | (() => readonly string[]);
   tls?: Tls | undefined;
   /** A connection that is idle this long is closed. Default: one minute. */
@@ -17,7 +17,7 @@ export type ListenerOptions = {
   log: Log;
 };
 
-/** A configuration of 100,000 artifacts with sizes. */
+/** Large enough for a configuration of 100,000 artifacts with their sizes. */
 const MAX_JSON_BYTES = 16 * 1024 ** 2;
 const RETRY_AFTER_S = 2;
 
@@ -25,7 +25,7 @@ export function baseServer({ token, tls, idleTimeoutMs = 60_000, log }: Listener
   const app: FastifyInstance = fastify({
     bodyLimit: MAX_JSON_BYTES,
     exposeHeadRoutes: false,
-    requestTimeout: 0, // transfers are long; what is idle is cut below
+    requestTimeout: 0, // transfers can be long; the idle timeout below closes stalled ones
     forceCloseConnections: "idle",
     ...(tls && { https: tls }),
   });
@@ -44,7 +44,7 @@ export function baseServer({ token, tls, idleTimeoutMs = 60_000, log }: Listener
 function sendProblem(reply: FastifyReply, error: unknown, log: Log): FastifyReply {
   const problem = asFailure(error, log);
   if (reply.raw.headersSent) return reply;
-  // the rest of a refused body is not read: its connection ends with the answer
+  // The rest of a refused body is never read, so the connection must close after the response.
   if (!reply.request.raw.complete) void reply.header("connection", "close");
   if (problem.code === "depot_busy" || problem.code === "depot_stopping")
     void reply.header("retry-after", RETRY_AFTER_S);

@@ -17,7 +17,7 @@ import { createSlots } from "../transfer/slots.ts";
 import { CLASS_HEADER } from "../wire.ts";
 
 export type ReadOptions = ListenerOptions & {
-  /** Readers at a time; as many more wait for their turn. Default 64. */
+  /** Maximum concurrent readers. The same number may queue. Default 64. */
   slots?: number;
   /** Outbound bandwidth. Default: unlimited. */
   outlet?: Bandwidth;
@@ -54,7 +54,7 @@ export function buildReadServer(node: DepotNode, options: ReadOptions): FastifyI
 
 const NEVER = new AbortController().signal;
 
-/** Takes a slot until the response ends, which also aborts the signal. */
+/** Takes a slot for the duration of the response. The returned signal aborts when the response ends. */
 async function placeOf(reply: FastifyReply, enter: (gone: AbortSignal) => Promise<() => void>): Promise<AbortSignal> {
   const gone = new AbortController();
   reply.raw.once("close", () => gone.abort(new Error("the client disconnected")));

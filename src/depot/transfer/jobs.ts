@@ -19,7 +19,7 @@ export function createJobs() {
       known?.cancel();
       return known?.job;
     },
-    /** The job, after its end or `waitMs`. */
+    /** Returns the job when it ends, or after `waitMs` at the latest. */
     wait: async (id: string, waitMs: number): Promise<Job | undefined> => {
       const known = jobs.get(id);
       if (known === undefined || waitMs === 0) return known?.job;

@@ -1,7 +1,10 @@
 /** Counts the bytes that a depot has received and sent since it started. */
 import { TRANSFER_CLASSES } from "../../domain/depot/token-bucket.ts";
 
-/** `controller`: put by the control plane; `depot`: copied from another node; the others are whom it was sent to. */
+/**
+ * Inbound bytes are counted by source: `controller` is the server, and `depot` is a peer. Outbound bytes are counted by
+ * transfer class.
+ */
 export const FLOWS = [
   { dir: "in", peer: "controller" },
   { dir: "in", peer: "depot" },

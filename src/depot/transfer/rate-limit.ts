@@ -2,7 +2,7 @@
 import { setTimeout } from "node:timers/promises";
 import { charge, newBucket, sliceOf, take } from "../../domain/depot/token-bucket.ts";
 
-/** Resolves when so many bytes more may go; rejects when `signal` ends the wait. */
+/** Resolves when `bytes` more bytes may be transferred. Rejects if `signal` aborts. */
 export type RateLimit = (bytes: number, signal: AbortSignal) => Promise<void>;
 export type Sleep = (ms: number, signal: AbortSignal) => Promise<void>;
 export type Bandwidth = {
@@ -19,7 +19,7 @@ export const UNLIMITED: Bandwidth = {
   slice: Number.POSITIVE_INFINITY,
 };
 
-/** Shorter waits are left to the next one: a timer costs more than it is worth. */
+/** Shorter waits are not worth a timer. They carry over to the next wait. */
 const SHORTEST_MS = 2;
 
 export function createBandwidth(bytesPerSecond: number, monotonicMs: () => number, sleep: Sleep): Bandwidth {
@@ -44,6 +44,6 @@ export function createBandwidth(bytesPerSecond: number, monotonicMs: () => numbe
 /** Does not keep the process alive. */
 export const realSleep: Sleep = (ms, signal) => setTimeout(ms, undefined, { signal, ref: false });
 
-/** A limit on the real clock; undefined: none. */
+/** A limiter that uses the real clock. Unlimited if `bytesPerSecond` is undefined. */
 export const bandwidthOf = (bytesPerSecond: number | undefined): Bandwidth =>
   bytesPerSecond === undefined ? UNLIMITED : createBandwidth(bytesPerSecond, () => performance.now(), realSleep);

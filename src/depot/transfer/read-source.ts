@@ -6,7 +6,7 @@ import type { ReadAnswer } from "../client.ts";
 import type { RateLimit } from "./rate-limit.ts";
 import type { Upload } from "./upload.ts";
 
-/** Reads from a source node, from an offset on. */
+/** Reads an artifact from a peer, starting at `offset`. */
 export type ReadSource = (sha256: string, offset: number, signal: AbortSignal) => Promise<ReadAnswer>;
 export type Drain = {
   pace: RateLimit;

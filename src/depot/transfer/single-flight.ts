@@ -10,7 +10,7 @@ import type { Job, PutAnswer } from "../wire.ts";
 
 export type Flight = {
   job: Job;
-  /** Resolves once the source answered, or the transfer ended; rejects when it failed before. */
+  /** Resolves when the source responds or the transfer succeeds. Rejects if the transfer fails first. */
   started: Promise<void>;
   done: Promise<PutAnswer>;
 };
@@ -19,17 +19,17 @@ export type RunningFlight = { job: Job; started: () => void; signal: AbortSignal
 export type Flights = {
   running(sha256: string): Flight | undefined;
   /**
-   * Begins a transfer, now or when a slot is free. Refused with `depot_busy` when too many wait already,
-   * `depot_stopping` after `stop`.
+   * Starts a transfer as soon as a slot is free. Throws `depot_busy` if the queue is full, and `depot_stopping` after
+   * `stop`.
    */
   begin(sha256: string, transfer: (flying: RunningFlight) => Promise<PutAnswer>): Flight;
-  /** Ends it with `depot_cancelled`; one that has ended stays as it is. Undefined when it is not known (any more). */
+  /** Fails a running job with `depot_cancelled`. A finished job is unchanged. Returns undefined for an unknown job. */
   cancel(id: string): Job | undefined;
-  /** The job, after its end or `waitMs`; undefined when it is not known (any more). */
+  /** Returns the job when it ends, or after `waitMs` at the latest. Returns undefined for an unknown job. */
   job(id: string, waitMs: number): Promise<Job | undefined>;
   all(): Job[];
   ended(): Readonly<Record<"done" | "failed", number>>;
-  /** Ends what can be ended and waits for the rest. */
+  /** Aborts all transfers and waits for them to end. */
   stop(): Promise<void>;
 };
 type Options = { slots: Slots; datasets: number; log: (message: string, fields: object) => void };

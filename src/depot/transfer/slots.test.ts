@@ -19,7 +19,7 @@ describe("slots", () => {
     expect([slots.taken(), slots.waiting(), slots.isFull()]).toEqual([1, 2, true]);
     expect(await codeOf(slots.enter(never))).toBe("depot_busy");
     leave();
-    leave(); // twice is once
+    leave(); // a second release has no effect
     (await second)();
     (await third)();
     expect([order, slots.taken(), slots.waiting()]).toEqual([["second", "third"], 0, 0]);
@@ -30,7 +30,7 @@ describe("slots", () => {
     expect(await codeOf(slots.enter(never))).toBe("depot_busy");
     expect(slots.waiting()).toBe(0);
   });
-  test("a caller that has left gets no slot later", async () => {
+  test("a caller that aborts while queued gets no slot later", async () => {
     const slots = createSlots({ size: 1, queue: 1, waitMs: 60_000 });
     const leave = await slots.enter(never);
     const gone = new AbortController();

@@ -14,7 +14,7 @@ import type { Job, PutAnswer } from "../wire.ts";
 
 type Deps = {
   store: DiskStore;
-  /** Runs `work` while neither configuration nor file of this digest can change, if the artifact is still admitted. */
+  /** Locks the configuration and this digest, checks that the write is still admitted, and runs `work`. */
   whileAdmitted: <T>(sha256: string, generation: number, work: () => Promise<T>) => Promise<T>;
   slots: Slots;
   intake: Bandwidth;
@@ -34,21 +34,24 @@ type Landing = { sha256: string; generation: number; size: number | undefined };
 export type Transfers = {
   /** `offset`: the body resumes after this many bytes, left by an earlier put. */
   put(landing: Landing, body: Readable, offset?: number): Promise<PutAnswer>;
-  /** Bytes that an earlier transfer left, once it has ended. */
+  /**
+   * The number of bytes kept from an interrupted transfer. Waits briefly for a running one, and returns 0 if it
+   * continues.
+   */
   partial(sha256: string): Promise<number>;
-  /** Resolves once the source answered; the job tells the rest. */
+  /** Resolves once the source has responded. The job reports the outcome. */
   copy(landing: Landing, read: ReadSource): Promise<Job>;
-  /** The job, after its end or `waitMs`; undefined when it is not known (any more). */
+  /** Returns the job when it ends, or after `waitMs` at the latest. Returns undefined for an unknown job. */
   job(id: string, waitMs: number): Promise<Job | undefined>;
   /** Cancels a job and keeps its data for resuming. Undefined for an unknown job. */
   cancel(id: string): Job | undefined;
-  /** Those that run or wait for their turn now. */
+  /** The active and queued jobs. */
   running(): Job[];
   /** Finished transfers since startup, by outcome. */
   ended(): Readonly<Record<"done" | "failed", number>>;
   /** Removes the data of interrupted transfers that were never resumed. */
   discardExpired: () => Promise<void>;
-  /** Ends running copies and waits until nothing writes any more. */
+  /** Aborts all transfers, waits for their writes to end, and discards partial data. */
   close(): Promise<void>;
 };
 
@@ -92,7 +95,7 @@ export function createTransfers(deps: Deps): Transfers {
   };
 }
 
-/** What a put brings: bytes from `offset` on. */
+/** The body of a put, which starts at byte `offset` of the artifact. */
 type Incoming = { caught: BufferedBody; offset: number };
 
 type Parts = Deps & { partials: Partials };
@@ -155,7 +158,7 @@ async function receive(
   }
 }
 
-/** All healthy disks have it already, with the right bytes: nothing needs to come in. */
+/** Returns a result if every healthy disk already has an intact copy, so that no transfer is needed. */
 async function present(store: DiskStore, { sha256, size }: Landing): Promise<PutAnswer | undefined> {
   const have = await store.copies(sha256, size);
   if (have.length === 0 || have.length < store.healthy().length) return undefined;

@@ -116,7 +116,7 @@ async function removeQuietly({ disk, temp, file }: Part): Promise<void> {
 const asDiskError = (disk: Disk, what: string, error: unknown): DiskError =>
   error instanceof DiskError ? error : new DiskError(disk.path, what, error);
 
-/** No disk took it: 503 when there is none, 507 when all are full, else 500 with the last cause. */
+/** The error for an upload that no disk accepted: 503 without disks, 507 if all are full, otherwise 500. */
 function nowhere(errors: readonly DiskError[]): Error {
   if (errors.length === 0) return failure("depot_no_disk", undefined);
   const full = errors.every((error) => error.full);

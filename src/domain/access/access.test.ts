@@ -4,13 +4,13 @@ import { ACCESS_PAGE, accessPage } from "../../../scripts/generate-access.ts";
 import { ACCESS, CALLS, mayCall, permissionsOf } from "./access.ts";
 
 describe("docs/reference/access.md", () => {
-  it("is what the table says", async () => {
+  it("matches the ACCESS table", async () => {
     // after adding a call: node scripts/generate-access.ts
     expect(await readFile(ACCESS_PAGE, "utf8")).toBe(accessPage());
   });
 });
 
-describe("who may call what", () => {
+describe("API permissions", () => {
   it("every change needs a credential, and tokens need an admin", () => {
     for (const call of CALLS)
       if (!call.startsWith("GET ")) expect([call, mayCall("nobody", call)]).toEqual([call, false]);

@@ -146,7 +146,7 @@ export function mayCall(caller: CallerRole, call: ApiCall): boolean {
   return need !== "own" && caller !== "nobody" && mayAct(caller, need);
 }
 
-/** The fleets on which the holder may use an endpoint. Empty: not at all. */
+/** The fleets on which `rights` allow an endpoint. Null means all fleets, and an empty list means none. */
 export function fleetsFor(rights: Rights, need: Role, scope: FleetScope): FleetLimit {
   const fleets = fleetsWith(rights, need);
   if (fleets === null || (scope === "shared" && fleets.length > 0)) return null;

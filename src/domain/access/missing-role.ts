@@ -1,4 +1,4 @@
-/** Says what a refused caller lacks: a higher role, a global role, or a role on a fleet. */
+/** Describes what a refused caller lacks: a higher role, a global role, or a role on a fleet. */
 import type { DetailOf } from "../errors.ts";
 import { rightsText, type Rights } from "./rights.ts";
 import type { Role } from "./roles.ts";

@@ -14,17 +14,17 @@ export const rightsFrom = (global: Role | undefined, fleetRoles: FleetRole[] = [
 
 const globalRole = ({ role, fleetsOnly }: Rights): Role | undefined => (fleetsOnly === true ? undefined : role);
 
-/** Only the rights of a token, session or principal. */
+/** Copies the rights fields out of a token, session or principal. */
 export const rightsOf = (holder: Rights): Rights => rightsFrom(globalRole(holder), holder.fleetRoles);
 
-/** The fleets on which the holder has at least this role. */
+/** The fleets on which `rights` grant at least the role `need`. Null means all fleets. */
 export function fleetsWith(rights: Rights, need: Role): FleetLimit {
   const global = globalRole(rights);
   if (global !== undefined && mayAct(global, need)) return null;
   return (rights.fleetRoles ?? []).flatMap(({ role, fleets }) => (mayAct(role, need) ? fleets : []));
 }
 
-/** `viewer`, or `viewer globally; operator on web, web-*`. */
+/** Formats rights for messages, for example `viewer` or `viewer globally; operator on web, web-*`. */
 export function rightsText(rights: Rights): string {
   const limited = (rights.fleetRoles ?? []).map(({ role, fleets }) => `${role} on ${fleets.join(", ")}`);
   if (rights.fleetsOnly === true) return limited.join("; ");

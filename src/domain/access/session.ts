@@ -1,4 +1,4 @@
-/** Sessions of browsers, and how people may sign in, as the API shows them. */
+/** API schemas for browser sessions and sign-in methods. */
 import { z } from "zod";
 import { time, uid } from "../api-schemas/common.ts";
 import { rightsFields } from "./fleet-roles.ts";

@@ -1,4 +1,4 @@
-/** Tokens as the API shows them. Only the answer to a creation holds the token itself. */
+/** API schemas for tokens. Only the response that creates a token contains its secret. */
 import { z } from "zod";
 import { DEFAULT_DISTRIBUTION, DISTRIBUTION_NAME } from "../artifact/asset.ts";
 import { time, timeOrNull, uid } from "../api-schemas/common.ts";

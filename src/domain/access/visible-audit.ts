@@ -1,11 +1,14 @@
-/** What a reader who is limited to some fleets gets of the details of an audit entry about one of them. */
+/** Filters the details of an audit entry for a reader whose role is limited to some fleets. */
 import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
 
 type Detail = Record<string, unknown>;
 
-/** A client's address concerns the server. The evidence of a restore and a rejected link can name another fleet's host. */
+/**
+ * A client's address is server-level data. A restore's `evidence` and a rejected link's `collector` can name a host of
+ * another fleet.
+ */
 const HIDDEN = new Set(["address", "evidence", "collector"]);
-/** By action, the field that names the fleets that hosts came from or went to. */
+/** For each action, the detail field that names the fleets that hosts moved from or to. */
 const FLEET_FIELDS: Readonly<Record<string, string>> = {
   "freeze.carry": "from",
   "fleet.gates_weakened": "from",

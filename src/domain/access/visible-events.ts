@@ -1,7 +1,7 @@
-/** What a reader who is limited to some fleets gets of an event. */
+/** Decides how much of an event is visible to a reader whose role is limited to some fleets. */
 import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
 
-/** These concern every fleet. Their details can name other fleets, so only the fact of a change is sent. */
+/** These topics affect every fleet. Their details can name other fleets, so only the fact of a change is sent. */
 const SHARED_TOPICS = new Set(["agents", "artifacts", "depots", "freezes", "gitops"]);
 
 export function eventVisibility(limit: FleetLimit, topic: string): "all" | "topic" | "none" {

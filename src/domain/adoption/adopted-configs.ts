@@ -1,4 +1,4 @@
-/** Turns a collector's own configuration files into copies that mean the same under the supervisor. */
+/** Turns a collector's own configuration files into copies that behave the same under the supervisor. */
 import { isMap as isMapNode, isScalar, isSeq, parseDocument, type Document } from "yaml";
 import { isMap } from "../agents/config-compare.ts";
 import {
@@ -40,7 +40,7 @@ export function adoptedConfigs(texts: readonly string[], facts: ConfigFacts): Ad
   const renamed = ids.filter((id) => id === SUPERVISOR_ID && !removed.includes(id));
   if (ids.length > 0 && layers.some((layer) => typeof valueAt(layer, ["extensions"]) === "string"))
     throw new Error(UNEDITABLE);
-  // The collector takes the last list of enabled extensions, where the supervisor would join them all.
+  // The collector uses only the last list of enabled extensions, but the supervisor would merge all lists.
   const appends = facts.args.some((arg) => /[=,+]confmap\.enableMergeAppendOption/.test(arg));
   const lastList = appends ? -1 : layers.findLastIndex((layer) => Array.isArray(valueAt(layer, ENABLED)));
   const configs = texts.map((text, index) =>
@@ -75,7 +75,10 @@ function opampIds(config: unknown): string[] {
   return [...new Set([...defined, ...enabledExtensions(config)])].filter((id) => /^opamp(?:\/|$)/.test(id));
 }
 
-/** Only if that is certain: the address is readable and not ours, and the extension has none of our tokens. */
+/**
+ * True only if the extension certainly reports to another server: its address is valid and not ours, and it has none of
+ * our tokens.
+ */
 function reportsElsewhere(extension: unknown, { server, environment }: ConfigFacts): boolean {
   const endpoint =
     valueAt(extension, ["server", "ws", "endpoint"]) ?? valueAt(extension, ["server", "http", "endpoint"]);

@@ -24,15 +24,16 @@ import {
 } from "./systemd-text.ts";
 import { withoutIdlePipeline } from "./without-nop.ts";
 
-describe("systemd's text", () => {
+describe("parsing systemd's output", () => {
   it.each([
     ["otel-agent", "otel-agent.service"],
     ["otel.v2.service", "otel.v2.service"],
     [String.raw`otel@a\x2db`, String.raw`otel@a\x2db.service`],
-  ])("%s names a service", (typed, name) => expect(serviceName(typed)).toEqual({ name }));
+  ])("accepts %s as a service name", (typed, name) => expect(serviceName(typed)).toEqual({ name }));
 
-  it.each(["", "-H", "../x", "otel*", "a b", "otel@", "otel@.service", "otel.socket"])("%j names none", (typed) =>
-    expect(serviceName(typed)).toHaveProperty("problem"),
+  it.each(["", "-H", "../x", "otel*", "a b", "otel@", "otel@.service", "otel.socket"])(
+    "rejects %j as a service name",
+    (typed) => expect(serviceName(typed)).toHaveProperty("problem"),
   );
 
   it.each([
@@ -115,7 +116,7 @@ describe("a unit", () => {
     [["--config=https://me:secret@a.test/c.yaml"], "https:"],
     [["--config=/a.yaml", "secret"], "argument"],
     [[], "--config"],
-  ])("with the options %j is refused without their values", (options, named) => {
+  ])("with the options %j is refused, and the error omits their values", (options, named) => {
     expect(() => readCollectorOptions(options)).toThrow(named);
     expect(() => readCollectorOptions(options)).not.toThrow("secret");
   });
@@ -140,7 +141,7 @@ describe("a build", () => {
       expect(distributionProblem("otelcol-k8s version 1.0.0", name)).toBeUndefined();
   });
 
-  it("without nop idles without a pipeline", () => {
+  it("that lacks the nop components gets a base configuration without a pipeline", () => {
     const lacks = [
       lacksNop("otelcol-k8s", undefined),
       lacksNop("acme", { ...full, receivers: [] }),
@@ -185,7 +186,7 @@ service:
     ["opamp/watch", "${env:URL}", "secret"],
     ["opamp/watch", "wss://alias.test/v1/opamp", "${env:TOKEN}"],
     ["opamp", "${file:/etc/url}", "secret"],
-  ])("omits %s at %s", (id, endpoint, token) => {
+  ])("omits the extension %s that reports to %s", (id, endpoint, token) => {
     expect(adoptedConfigs([reporting(id, endpoint, token)], facts)).toEqual({
       configs: ["extensions:\n  pprof:\nservice:\n  extensions: [pprof]\n"],
       removed: [id],
@@ -220,7 +221,7 @@ service:
     "x: &x {opamp: {token: secret}}\nextensions: {<<: *x}",
     "extensions: {opamp: {token: &t secret}}\nx: *t",
     "extensions: {opamp: {token: secret}",
-  ])("is refused without its values: %j", (text) => {
+  ])("fails for %j, and the error omits its values", (text) => {
     expect(() => adoptedConfigs([text], facts)).toThrow("extension");
     expect(() => adoptedConfigs([text], facts)).not.toThrow("secret");
   });
@@ -242,7 +243,7 @@ describe("the replaced units", () => {
   const plan = (facts: Partial<ReplacementFacts<UnitFacts>>) =>
     planReplacement({ adopt: true, named: undefined, packaged: absent, record: [], hasCollector: false, ...facts });
 
-  it("are recorded as they are, with an idle package beside the named one", () => {
+  it("are recorded with their current state, including the package's stopped unit", () => {
     expect(plan({ named: unit("own"), packaged: unit("otelcol-contrib", stopped) })).toMatchObject({
       source: { name: "own.service" },
       record: [entry, { name: "otelcol-contrib.service", how: "masked", wasEnabled: false, wasActive: false }],
@@ -272,7 +273,9 @@ describe("the replaced units", () => {
     [{ named: unit("opampsupervisor") }, "opampsupervisor.service"],
     [{ named: unit("own", { loadState: "masked" }) }, "masked"],
     [{ named: absent }, "otelcol-contrib.service"],
-  ])("are refused (%#)", (facts, named) => expect(plan(facts).problems).toEqual([expect.stringContaining(named)]));
+  ])("are refused with a message that names the problem (case %#)", (facts, named) =>
+    expect(plan(facts).problems).toEqual([expect.stringContaining(named)]),
+  );
 
   it("are inferred on a host that an earlier release adopted", () => {
     const traces = { packaged: "c.service", isMasked: true, hasRenamedConfig: false, dropIn: undefined };
@@ -284,7 +287,7 @@ describe("the replaced units", () => {
     expect(inferRecord({ ...traces, isMasked: false, dropIn })).toMatchObject([{ how: "disabled" }]);
   });
 
-  it("are named in the user's own command", () => {
+  it("can be passed as --adopt-unit in a copy of the user's command", () => {
     expect(
       adoptCommand(
         ["enroll", "--adopt", "--ca-file", "it's", "--adopt-unit", "old", "--json"],

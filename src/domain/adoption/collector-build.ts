@@ -16,7 +16,7 @@ const REMEDY = `Switch to ${DEFAULT_DISTRIBUTION}, which runs the same configura
 
 export const isManageableUpstream = (distribution: string): boolean => MANAGEABLE.has(distribution);
 
-/** Why upstream's releases under this name cannot be managed. */
+/** Explains why this upstream distribution cannot be managed. Undefined if there is no known problem. */
 export const upstreamProblem = (distribution: string): string | undefined =>
   WITHOUT_OPAMP.includes(distribution)
     ? `Upstream's ${distribution} lacks the opamp extension, ${NEEDS.opamp}. ${REMEDY}`
@@ -28,7 +28,10 @@ export function componentProblem(components: ComponentList | undefined): string 
   return lack && `its collector lacks the ${lack[0]} extension, ${lack[1]}. ${REMEDY}`;
 }
 
-/** The first update would replace another build with upstream's. The name of a custom distribution is the operator's. */
+/**
+ * Detects a collector that the first update would replace with a different upstream distribution. Custom distributions
+ * are not checked, because the operator chooses their names.
+ */
 export function distributionProblem(versionOutput: string, distribution: string): string | undefined {
   const name = /^([\w.-]+) version /m.exec(versionOutput)?.[1];
   if (name === undefined || name === distribution || !MANAGEABLE.has(distribution)) return undefined;

@@ -7,14 +7,17 @@ export type Property = (name: string) => string;
 export const CARRIED_SETTINGS = ["Group", "SupplementaryGroups", "AmbientCapabilities", "RuntimeDirectory"];
 /** Where systemd creates the folders that it names in variables such as `STATE_DIRECTORY`. */
 const FOLDERS = { State: "/var/lib", Cache: "/var/cache", Logs: "/var/log", Configuration: "/etc" };
-/** Carried over in another way, or about starting and stopping, which becomes the supervisor's job. */
+/**
+ * Settings that need no warning: they are carried over in another way, or they control starting and stopping, which the
+ * supervisor takes over.
+ */
 const HANDLED =
   /^(?:User|WorkingDirectory|Environment(?:File)?|Exec(?:Start|Reload)|Type|Restart\w*|Kill\w+|Timeout\w*|StartLimit\w+|Standard\w+|Syslog\w+|(?:State|Cache|Logs|Configuration)Directory)$/;
 const LAUNCHERS =
   /^(?:(?:ba|da|z|k|a)?sh|env|sudo|su|runuser|setpriv|chroot|nice|ionice|taskset|nohup|flock|ip|nsenter|docker|podman|nerdctl|ctr|snap|python[\d.]*|perl)$/;
 const ISOLATION = ["DynamicUser", "PrivateNetwork", "NetworkNamespacePath", "RootDirectory", "RootImage"];
 
-/** `head`: the first bytes of the program's file. */
+/** Detects a script or launcher in place of the collector. `head` is the first bytes of the program's file. */
 export function wrapperProblem(program: string, head: string): string | undefined {
   if (head.startsWith("\x7FELF") && !LAUNCHERS.test(program.split("/").at(-1) ?? "")) return undefined;
   return (
@@ -48,7 +51,10 @@ export function unitProblem(property: Property, settings: readonly string[]): st
 export const settingsLeftBehind = (settings: readonly string[]): string[] =>
   settings.filter((name) => !HANDLED.test(name) && !CARRIED_SETTINGS.includes(name));
 
-/** Under the supervisor, these variables would name its folders, and a persistent queue would be left behind. */
+/**
+ * The old unit's values of `STATE_DIRECTORY` and similar variables. Without them the collector would use the
+ * supervisor's folders and leave a persistent queue behind.
+ */
 export const folderVariables = (property: Property): [name: string, value: string][] =>
   Object.entries(FOLDERS).flatMap(([kind, root]): [string, string][] => {
     const paths = (property(`${kind}Directory`).match(/\S+/g) ?? []).map((name) => `${root}/${name}`);

@@ -20,7 +20,7 @@ ${conditions.join("")}`;
 
 function conditionsOf({ collector, supervisor, unitText }: GuardFacts): string[] {
   if (supervisor === undefined) return [`!${collector}`];
-  // One true condition with "|" is enough for systemd, so one of the service's own would start a second collector.
+  // systemd ORs all "|" conditions. If the service has its own, they could override ours and start a second collector.
   if (/^\s*Condition\w+\s*=\s*\|/m.test(unitText)) return [`!${supervisor}`];
   return [`|!${collector}`, `|!${supervisor}`];
 }

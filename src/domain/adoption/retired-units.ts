@@ -108,7 +108,10 @@ export type ReleasedTraces = {
   dropIn: string | undefined;
 };
 
-/** Releases up to 0.3.0 kept no record. They adopted only the package's unit, and their instructions for leaving enabled and started it. */
+/**
+ * Reconstructs the record for releases up to 0.3.0, which kept none. They adopted only the package's unit, and their
+ * instructions for undoing an adoption enabled and started that unit.
+ */
 export function inferRecord({ packaged, isMasked, hasRenamedConfig, dropIn }: ReleasedTraces): RetiredUnit[] {
   if (!hasRenamedConfig && dropIn?.includes(` environment of ${packaged}.\n`) !== true) return [];
   return [
@@ -116,7 +119,10 @@ export function inferRecord({ packaged, isMasked, hasRenamedConfig, dropIn }: Re
   ];
 }
 
-/** The user's `enroll` command with `--adopt-unit UNIT`, for a shell. `argv` is without the program, and has no secret. */
+/**
+ * The user's `enroll` command with `--adopt-unit UNIT`, quoted for a shell. `argv` excludes the program name and must
+ * contain no secret.
+ */
 export function adoptCommand(argv: readonly string[], unit: string): string {
   const kept = argv.filter(
     (word, index) => !/^--adopt(?:-unit(?:=.*)?)?$/.test(word) && argv[index - 1] !== "--adopt-unit",

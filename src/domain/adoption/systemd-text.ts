@@ -1,4 +1,4 @@
-/** Reads what systemd prints about a unit. Values can be secrets, so nothing here quotes them. */
+/** Reads what systemd prints about a unit. Values can be secrets, so no error message includes them. */
 
 const OTHER_UNIT_TYPE = /\.(?:socket|target|timer|path|mount|automount|swap|device|slice|scope)$/;
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
@@ -30,7 +30,7 @@ export const splitWords = (value: string): string[] =>
     ),
   );
 
-/** The property `Environment`. `isComplete` is false if systemd hid a value, as old versions do for some. */
+/** Parses the `Environment` property. `isComplete` is false if systemd hid a value, as old versions do for some. */
 export function inlineEnvironment(shown: string): { variables: Map<string, string>; isComplete: boolean } {
   const words = (shown.match(/"(?:[^"\\]|\\.)*"|\S+/g) ?? []).map((word) =>
     word.startsWith('"') ? word.slice(1, -1).replaceAll(/\\([0-7]{3}|.)/g, unescaped) : word,
@@ -60,7 +60,10 @@ export function serviceSettings(text: string): string[] {
   return [...names];
 }
 
-/** `systemctl show` prints a command without its quotes. If the running process has the same text, it has the words. */
+/**
+ * `systemctl show` prints a command without its quotes. If the running process has the same command line, its arguments
+ * restore the word boundaries.
+ */
 export const withWordsOf = (command: readonly string[], running: readonly string[]): string[] =>
   running.length > 0 && running.slice(1).join(" ") === command.slice(1).join(" ")
     ? [...command.slice(0, 1), ...running.slice(1)]

@@ -4,11 +4,17 @@ import { hostFiles } from "../agents/enrollment-snippet.ts";
 import type { HostLayout } from "../agents/host-layout.ts";
 import { editYaml } from "../updater/supervisor-config.ts";
 
-/** The supervisor sets this gate only for the start in which it identifies the collector. */
+/**
+ * The supervisor sets this feature gate only for its bootstrap run of the collector, so later runs need it in
+ * `agent.args`.
+ */
 const NO_PIPELINES = "--feature-gates=service.AllowNoPipelines";
 const ARGS = ["agent", "args"];
 
-/** The collector then idles without a pipeline. A base.yaml that the operator has edited stays as it is. */
+/**
+ * Changes the files so that the collector can idle without a pipeline. A base.yaml that the operator has edited is left
+ * unchanged.
+ */
 export function withoutIdlePipeline<F extends { path: string; content: string }>(
   files: readonly F[],
   layout: HostLayout,

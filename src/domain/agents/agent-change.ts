@@ -16,10 +16,10 @@ export const widerScope = <Scope extends AgentScope>(a: Scope, b: Scope): Scope 
 /** `hosts`: collector UIDs, also for the reports of their updaters. An updater that names no collector is its own host. */
 export type AgentChange = { scope: AgentScope; hosts: readonly string[] };
 
-/** It is about more than the progress of an update. */
+/** Whether the change affects an agent's status or identity, not just the progress of an update. */
 export const isAboutStatus = ({ scope }: AgentChange): boolean => scope === "status" || scope === "identity";
 
-/** A payload has at most 8,000 bytes, and a UID takes 37. */
+/** PostgreSQL limits a notification to 8,000 bytes, and each UID takes 37. */
 const HOSTS_PER_PAYLOAD = 200;
 
 export function agentChangePayloads({ scope, hosts }: AgentChange): string[] {

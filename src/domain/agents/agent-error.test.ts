@@ -5,7 +5,7 @@ import { redactLogText } from "../secrets/logs.ts";
 
 const EXITED = "Agent exited unexpectedly with exit code 1 while applying configuration";
 const withTail = (...lines: string[]): string => agentErrorText(`${EXITED}\nCollector log tail:\n${lines.join("\n")}`);
-/** As a collector prints the error that ends it. */
+/** The two lines that a collector prints for a fatal error. */
 const fatal = (error: string): string[] => [`Error: ${error}`, `2026/12/25 20:07:10 ${error}`];
 const INFO = '{"level":"info","msg":"Logs","body":"planted"}';
 const BIND = 'failed to start "otlp" receiver: listen tcp 0.0.0.0:443: bind: permission denied';
@@ -59,7 +59,7 @@ describe("an agent's error", () => {
     expect(agentErrorText(said)).not.toContain("planted");
   });
 
-  it("is left alone when it is no supervisor's, except for credentials", () => {
+  it("has only its credentials masked if it is not a supervisor's message", () => {
     expect(agentErrorText("")).toBe("");
     expect(agentErrorText('no "x" at https://u:p@a.test')).toBe(`no "x" at https://${MASK}@a.test`);
   });
@@ -107,7 +107,7 @@ describe("a redacted log text", () => {
     "'service.pipelines[metrics].receivers' source data must be an array or slice, got string",
     "'' has invalid keys: send_batch_max_sise",
     "tls: x509: certificate signed by unknown authority",
-  ])("keeps: %s", (text) => {
+  ])("is unchanged if it has no secret: %s", (text) => {
     expect(redactLogText(text)).toBe(text);
   });
 

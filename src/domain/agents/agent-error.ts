@@ -1,21 +1,25 @@
 /**
- * An agent's error as the server stores and shows it. A supervisor can append the tail of the collector's log, which may
- * hold telemetry and expanded `${env:X}` values. Only the cause is taken from it, redacted; the tail is never stored.
+ * An agent's error as the server stores and shows it. A supervisor can append the tail of the collector's log, which
+ * may contain telemetry and expanded `${env:X}` values. Only the cause is taken from it, redacted; the tail is never
+ * stored.
  */
 import { boundedText } from "../updater/step-error.ts";
 import { isMap } from "./config-compare.ts";
 import { redactLogText } from "../secrets/logs.ts";
 import { maskInText } from "../secrets/mask.ts";
 
-/** It is stored with the error, so it must suit systemd, Windows and containers alike. */
+/** This hint is stored with the error, so it must suit systemd, Windows and containers alike. */
 export const SEE_HOST_LOG = "for the cause, run `myrctl logs HOST`, or read the supervisor's log on the host";
 
 /** The supervisor sometimes closes the collector's output before it has read the error. Then no log has the cause. */
 export const RETRY_FOR_CAUSE = "if the cause is missing there, the supervisor lost it: retry the rollout";
 
-/** The collector's output follows: after its exit, or after the `validate` that `agent.validate_config` runs. */
+/**
+ * Marks where the collector's output begins in a supervisor's error, after an exit or a failed `agent.validate_config`
+ * run.
+ */
 const TAIL_MARK = /\nCollector log tail:\n|(?<=validation failed: exit status \d{1,3}), output: /;
-/** What a supervisor says when it knows only that the collector did not start. */
+/** The errors that a supervisor reports when it knows only that the collector did not start. */
 const WITHOUT_CAUSE = /^(?:Agent (?:process (?:PID=\d+ )?)?exited unexpectedly|Config apply timeout exceeded)/;
 const MAX_TEXT_CHARS = 2_000;
 const MAX_HEADLINE_CHARS = 200;
@@ -43,13 +47,13 @@ export function agentErrorText(error: string): string {
 const withoutCause = (headline: string): string =>
   `${headline}; ${SEE_HOST_LOG}${headline.endsWith("while applying configuration") ? `; ${RETRY_FOR_CAUSE}` : ""}`;
 
-/** Redaction gets a bounded text. A word that the bound splits is dropped: half a secret is not recognized as one. */
+/** Truncates at a word boundary before redaction, because a partial secret might not be recognized. */
 const wholeWords = (text: string): string =>
   text.length <= MAX_TEXT_CHARS ? text : `${text.slice(0, text.lastIndexOf(" ", MAX_TEXT_CHARS) + 1)}…`;
 
 const headlineOf = (text: string): string => text.replace(/\. Will restart in a bit\.\.\.$/, "");
 
-/** Go wraps errors from the outside in, so the end of a long one says the most. */
+/** Go wraps errors from the outside in, so shortening must keep the end, which has the root cause. */
 const shortened = (text: string): string =>
   text.length <= MAX_CAUSE_CHARS
     ? text
@@ -77,7 +81,7 @@ function causeIn(lines: readonly string[]): string | undefined {
     .replace(NOISE, "");
 }
 
-/** The message and error of a JSON log record at level error or above. Its other fields can hold telemetry. */
+/** The message and error of a JSON log record at level error or above. Its other fields can contain telemetry. */
 function errorOfRecord(line: string): string | undefined {
   if (!/^\{"level":"(?:error|dpanic|panic|fatal)"/.test(line)) return undefined;
   try {

@@ -17,10 +17,13 @@ describe("classification", () => {
     ["some-agent-with-packages", 0x18n, "unknown"],
     ["", 0x2n, "collector"],
     ["", 0n, "unknown"],
-  ] as const)("%s with %s is %s, with a reason [U8][U9]", (name, capabilities, kind) => {
-    expect(classifyAgent(name, capabilities).kind).toBe(kind);
-    expect(classifyAgent(name, capabilities).reason).not.toBe("");
-  });
+  ] as const)(
+    "an agent named %s with capabilities %s is classified as %s, with a reason [U8][U9]",
+    (name, capabilities, kind) => {
+      expect(classifyAgent(name, capabilities).kind).toBe(kind);
+      expect(classifyAgent(name, capabilities).reason).not.toBe("");
+    },
+  );
 });
 
 it.each([
@@ -36,30 +39,30 @@ it.each([
   expect(classifyAgent(name, 0x7807n, attributes).kind).toBe(kind);
 });
 
-describe("what is missing is in the reason", () => {
+describe("the reason for a classification", () => {
   it.each([
     ["otelcol", 0x0002n, /reports_remote_config/],
     ["otelcol", 0x2845n, /accepts_remote_config/],
     ["myriarch-updater", 0x2801n, /does not accept packages/],
-  ])("%s with %s", (name, capabilities, reason) => {
+  ])("names what %s with capabilities %s lacks", (name, capabilities, reason) => {
     expect(classifyAgent(name, capabilities).reason).toMatch(reason);
   });
-  it("nothing is missing", () => {
+  it("names no missing capability if there is none", () => {
     expect(classifyAgent("otelcol", 0x7807n).reason).toMatchInlineSnapshot(`"it accepts remote configuration"`);
   });
 });
 
-describe("healthy since", () => {
+describe("an agent's health", () => {
   const [t0, t1] = [1_000, 2_000];
   const unwell = { healthy: false, healthySince: null, startTimeNanos: 1n };
   const well = { healthy: true, healthySince: t0, startTimeNanos: 1n };
   it.each([
     ["begins with the first healthy report", unwell, { healthy: true, startTimeUnixNano: 1n }, t1],
-    ["stays over equal reports", well, { healthy: true, startTimeUnixNano: 1n }, t0],
+    ["is unchanged by an identical report", well, { healthy: true, startTimeUnixNano: 1n }, t0],
     ["begins again with a new start time", well, { healthy: true, startTimeUnixNano: 2n }, t1],
     ["ends with an unhealthy report", well, { healthy: false, startTimeUnixNano: 1n }, null],
     ["begins again after it ended", { ...unwell, startTimeNanos: 2n }, { healthy: true, startTimeUnixNano: 2n }, t1],
-  ])("%s", (_, before, report, since) => {
+  ])("healthySince %s", (_, before, report, since) => {
     const after = healthAfter(before, report, t1);
     expect(after.healthySince).toEqual(since);
     expect(after).toMatchObject({ healthy: report.healthy, startTimeNanos: report.startTimeUnixNano });
@@ -80,31 +83,31 @@ describe("healthy since", () => {
   });
 });
 
-describe("full state is asked for", () => {
+describe("requesting an agent's full state", () => {
   it.each([
-    ["of an unknown agent that goes on counting", undefined, 7n, false, true],
-    ["of an unknown agent that changed its name", undefined, 7n, true, true],
-    ["of an unknown agent that describes nothing", undefined, 0n, false, true],
-    ["not of a new process that tells everything", undefined, 0n, true, false],
-    ["not of a known agent whose process is new", 12n, 0n, true, false],
-    ["of a known agent whose process is new and tells nothing", 12n, 0n, false, true],
-    ["not of the next message, over whatever connection", 12n, 13n, false, false],
-    ["after a gap", 12n, 14n, false, true],
-    ["after a gap, even with a description", 12n, 14n, true, true],
-    ["after a step back", 12n, 11n, false, true],
-    ["after the same number again", 12n, 12n, false, true],
-  ])("%s", (_, last, got, described, ask) => {
+    ["yes for an unknown agent in mid-sequence", undefined, 7n, false, true],
+    ["yes for an unknown agent in mid-sequence that sends a description", undefined, 7n, true, true],
+    ["yes for an unknown agent that sends no description", undefined, 0n, false, true],
+    ["no for a new process that sends its description", undefined, 0n, true, false],
+    ["no for a restarted agent that sends its description", 12n, 0n, true, false],
+    ["yes for a restarted agent that sends no description", 12n, 0n, false, true],
+    ["no for the next number, on any connection", 12n, 13n, false, false],
+    ["yes after a gap", 12n, 14n, false, true],
+    ["yes after a gap, even with a description", 12n, 14n, true, true],
+    ["yes after a lower number", 12n, 11n, false, true],
+    ["yes after a repeated number", 12n, 12n, false, true],
+  ])("is decided by the sequence number: %s", (_, last, got, described, ask) => {
     expect(needsFullState(last, got, { described, byRow: false })).toBe(ask);
   });
 
   it.each([
-    ["of an early next message: a new process may have counted to there unheard", 12n, 13n, false, true],
-    ["of the last early one", EARLY_MESSAGES - 1n, EARLY_MESSAGES, false, true],
-    ["not of a later next one", EARLY_MESSAGES, EARLY_MESSAGES + 1n, false, false],
-    ["after a gap", 112n, 114n, false, true],
-    ["not of a new process that tells everything", 12n, 0n, true, false],
-    ["of an early one that describes itself, and perhaps not everything", 0n, 1n, true, true],
-  ])("known by its row alone: %s [A7]", (_, last, got, described, ask) => {
+    ["yes for an early next number, which a restarted agent may have reached unnoticed", 12n, 13n, false, true],
+    ["yes for the last early number", EARLY_MESSAGES - 1n, EARLY_MESSAGES, false, true],
+    ["no for a later next number", EARLY_MESSAGES, EARLY_MESSAGES + 1n, false, false],
+    ["yes after a gap", 112n, 114n, false, true],
+    ["no for a new process that sends its description", 12n, 0n, true, false],
+    ["yes for an early message with a description, which may be incomplete", 0n, 1n, true, true],
+  ])("for an agent known only from the database: %s [A7]", (_, last, got, described, ask) => {
     expect(needsFullState(last, got, { described, byRow: true })).toBe(ask);
   });
 });
@@ -129,27 +132,32 @@ describe("ownership of a UID", () => {
   });
   const fresh = { sequence: 0n, described: true, hostName: "web-01" };
   it.each([
-    ["anybody under a new one", undefined, claim({ hostName: "x" }), "take"],
+    ["any agent, for a new UID", undefined, claim({ hostName: "x" }), "take"],
     ["its owner", owner, claim({ sequence: 51n }), "take"],
     ["its owner after the host was renamed", owner, claim({ ...fresh, hostName: "db-01" }), "take"],
-    ["nobody with another credential", owner, claim({ credential: "token:b", ...fresh }), "rename"],
-    ["nobody with another credential, live or not", live, claim({ credential: "token:b" }), "rename"],
+    ["another credential", owner, claim({ credential: "token:b", ...fresh }), "rename"],
+    ["another credential while the owner is connected", live, claim({ credential: "token:b" }), "rename"],
     ["the successor of its credential", owner, claim({ credential: "token:b", succeeds: ["token:a"] }), "take"],
-    ["not the predecessor of its credential", owner, claim({ credential: "token:0" }), "rename"],
+    ["the predecessor of its credential", owner, claim({ credential: "token:0" }), "rename"],
     ["a reconnect of the same process", live, claim({ sequence: 51n }), "take"],
-    ["a reconnect of the same process after losses", live, claim({ sequence: 60n }), "take"],
+    ["a reconnect of the same process after lost messages", live, claim({ sequence: 60n }), "take"],
     [
       "a reconnect of the same process, now with another host name",
       live,
       claim({ sequence: 51n, hostName: "b" }),
       "take",
     ],
-    ["a new process of the same host, in any case", live, claim(fresh), "take"],
+    ["a new process on the same host, with the name in another case", live, claim(fresh), "take"],
     ["a new process that counts from one", live, claim({ ...fresh, sequence: 1n }), "take"],
-    ["no clone on another host", live, claim({ ...fresh, hostName: "web-02" }), "rename"],
-    ["no clone on another host, held by another process of ours", away, claim({ ...fresh, hostName: "c" }), "rename"],
+    ["a clone on another host", live, claim({ ...fresh, hostName: "web-02" }), "rename"],
+    [
+      "a clone on another host while the owner is connected to another replica",
+      away,
+      claim({ ...fresh, hostName: "c" }),
+      "rename",
+    ],
     ["a host that reports no name", live, claim({ ...fresh, hostName: "" }), "take"],
-  ] as const)("%s", (_, before, by, verdict) => {
+  ] as const)("is decided for a claim by %s", (_, before, by, verdict) => {
     expect(evaluateOwnership(before, by).do).toBe(verdict);
   });
 
@@ -160,7 +168,7 @@ describe("ownership of a UID", () => {
   });
 
   describe("two live processes with one UID and one host name", () => {
-    /** The newcomer starts afresh and displaces the first, which comes back with its next number. */
+    /** A second process starts at sequence 0 and displaces the first. Returns what is remembered of the first. */
     const displaced = () => {
       const verdict = evaluateOwnership(live, claim(fresh));
       if (verdict.do !== "take") throw new Error(verdict.do);
@@ -180,13 +188,13 @@ describe("ownership of a UID", () => {
     it("are clones if the later one is on another replica, and then the local one gets a new UID", () => {
       expect(evaluateOwnership(newcomer(8n, "elsewhere"), back, displaced()).do).toBe("rename");
     });
-    it("are one supervisor with two sockets when both manage the same process: nobody is renamed", () => {
+    it("are one supervisor with two sockets when both manage the same process: no UID changes", () => {
       expect(evaluateOwnership(newcomer(7n), back, displaced()).do).toBe("park");
     });
     it("are tolerated a few times while undecided, then one gets a new UID", () => {
       let previous = displaced();
       const verdicts: string[] = [];
-      // Each is the holder in turn, and each counts on.
+      // The two processes take turns as the holder, and each continues its own sequence.
       for (const [last, sequence] of [
         [2n, 51n],
         [51n, 3n],
@@ -209,7 +217,7 @@ describe("ownership of a UID", () => {
   });
 });
 
-describe("the gate of an offer", () => {
+describe("the check before an offer is sent", () => {
   const by = { at: "", by: "", reason: "" };
   const HOLDS: Record<string, Holds> = {
     none: {},
@@ -225,21 +233,24 @@ describe("the gate of an offer", () => {
     withdraw: [true, true, true, true, true],
   };
   const CLEAR = { awaitsRestoreCheck: false, isExcludedByToken: false };
-  it.each(Object.entries(TABLE) as [OfferDirection, boolean[]][])("%s", (direction, expected) => {
-    const leaves = (blockers: Blocker[]) =>
-      mayLeave({
-        ...CLEAR,
-        direction,
-        intent: intentOf({ kind: "change" }, { direction }),
-        blockedBy: blocking(blockers, intentOf({ kind: "change" }, { direction })),
-        sentBefore: false,
-      });
-    const cells = ["none", "operator", "threshold", "revoked"].map((hold) =>
-      leaves(blockersOf({ holds: HOLDS[hold] ?? {} })),
-    );
-    expect([...cells, leaves(blockersOf({ holds: {}, ending: "rollback" }))]).toEqual(expected);
-    expect(leaves([blocker("window", "fleet")])).toBe(direction !== "forward");
-  });
+  it.each(Object.entries(TABLE) as [OfferDirection, boolean[]][])(
+    "applies the right holds to a %s offer",
+    (direction, expected) => {
+      const leaves = (blockers: Blocker[]) =>
+        mayLeave({
+          ...CLEAR,
+          direction,
+          intent: intentOf({ kind: "change" }, { direction }),
+          blockedBy: blocking(blockers, intentOf({ kind: "change" }, { direction })),
+          sentBefore: false,
+        });
+      const cells = ["none", "operator", "threshold", "revoked"].map((hold) =>
+        leaves(blockersOf({ holds: HOLDS[hold] ?? {} })),
+      );
+      expect([...cells, leaves(blockersOf({ holds: {}, ending: "rollback" }))]).toEqual(expected);
+      expect(leaves([blocker("window", "fleet")])).toBe(direction !== "forward");
+    },
+  );
   const blocked = {
     ...CLEAR,
     intent: "forward",

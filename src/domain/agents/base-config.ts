@@ -19,7 +19,10 @@ service:
   hash: "4f999281cadb6a8a50676fcb98557bbe1022aa544dafccf269c982dcbc1db093",
 } as const;
 
-/** For a build without the `nop` components, which would reject the other one. Its host lets it run without a pipeline. */
+/**
+ * For a build without the `nop` components, which would reject `BASE_CONFIG`. A feature gate on such a host lets the
+ * collector run without a pipeline.
+ */
 export const BASE_CONFIG_WITHOUT_NOP = {
   body: `\
 # Sent by Myriarch after the first configuration failed. The collector runs the host's own configuration files.

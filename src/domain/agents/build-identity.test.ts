@@ -10,7 +10,7 @@ describe("the identity that a rendered configuration sets", () => {
     [{ resource: { "service.name": "${env:NAME}", "service.version": null } }, "${env:NAME}", ""],
     [{ logs: { initial_fields: { "service.name": "mine" } } }, "", ""],
     [{}, "", ""],
-  ])("with the telemetry %j", (telemetry, name, version) => {
+  ])("is read from the service.telemetry block %j", (telemetry, name, version) => {
     const processors = { telemetry: { resource: { "service.name": "other" } } };
     const config = emitYaml({ processors, service: { pipelines: { logs: { receivers: ["otlp"] } }, telemetry } });
     expect(identitySetBy(config ?? "")).toEqual(identityOf(name, version));
@@ -45,7 +45,7 @@ describe("a collector's actual identity", () => {
     ["stays when a configuration claims the desired one", { reported: real, settings: [real], previous: other }, other],
     ["is the reported one when no configuration sets that", { reported: other }, other],
     ["is the reported one when an expression changed nothing", { reported: real, settings: [expressions] }, real],
-    ["is the one of the supervisor's start", { startup: other, updater: released }, other],
+    ["is the one that the supervisor read at startup", { startup: other, updater: released }, other],
     ["may equal the setting", { reported: other, settings: [other], startup: other, updater: released }, other],
     ["ignores a start that repeats the override", { startup: fake, configured: remembered, updater: released }, real],
     ["is the updater's otherwise", { updater: { distribution: "otelcol", version: "0.162.0" } }, other],
@@ -60,7 +60,7 @@ describe("a collector's actual identity", () => {
       real,
     ],
     ["stays unknown when it was never seen and there is no updater", { previous: fake }, fake],
-  ])("%s", (_, change, actual) => {
+  ])("(name and version) %s", (_, change, actual) => {
     expect(resolveIdentity(facts(change)).actual).toEqual(actual);
   });
 

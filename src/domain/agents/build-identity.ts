@@ -15,7 +15,7 @@ export type ConfiguredIdentity = Partial<Record<Key, { reported: string; actual:
 
 const MAX_CHARS = 255;
 
-/** A version is kept as semver without `v` whenever it is semver. */
+/** Normalizes the version, which drops a leading `v`, and limits the length of both values. */
 export const identityOf = (name: string, version: string): BuildIdentity => ({
   "service.name": name.slice(0, MAX_CHARS),
   "service.version": (normalizeVersion(version) ?? version.replace(/^v/, "")).slice(0, MAX_CHARS),
@@ -24,7 +24,7 @@ export const identityOf = (name: string, version: string): BuildIdentity => ({
 /** `service.telemetry` in a rendered configuration. Parsing only this block keeps a mass reconnect cheap. */
 const TELEMETRY_BLOCK = /^service:\n(?: .*\n)*?( {2}telemetry:.*\n(?: {3}.*\n|\n)*)/m;
 
-/** What a rendered configuration sets; an empty text for what it does not set. */
+/** The identity that a rendered configuration sets. An attribute that it does not set is an empty string. */
 export function identitySetBy(config: string): BuildIdentity {
   const block: unknown = parse(TELEMETRY_BLOCK.exec(config)?.[1] ?? "", { logLevel: "silent" });
   const resource = isMap(block) && isMap(block["telemetry"]) ? block["telemetry"]["resource"] : undefined;
@@ -36,14 +36,14 @@ export function identitySetBy(config: string): BuildIdentity {
 
 export type IdentityFacts = {
   reported: BuildIdentity;
-  /** What the server held to be true before this report. */
+  /** The actual identity that the server had recorded before this report. */
   previous: BuildIdentity;
   configured: ConfiguredIdentity;
-  /** What the configurations that the collector may be running set. */
+  /** The identity set by each configuration that the collector may be running. */
   settings: readonly BuildIdentity[];
   /** What its supervisor read from the binary before any configuration applied; null if the server missed that report. */
   startup: BuildIdentity | null;
-  /** The linked updater. Updaters of 0.1.0 name no distribution, and a version only once they had an offer. */
+  /** The linked updater. Updaters of 0.1.0 name no distribution, and report a version only after their first offer. */
   updater: { distribution: string | null; version: string | null } | null;
   fleetDistribution: string | null;
 };
@@ -60,7 +60,10 @@ export function resolveIdentity(facts: IdentityFacts): { actual: BuildIdentity; 
   return { actual, configured };
 }
 
-/** A supervisor that connects slowly has started the collector by then, and its first report repeats the known override. */
+/**
+ * Whether the startup report only repeats the known override. That happens if the supervisor starts the collector
+ * before it connects.
+ */
 const isStartupLate = (key: Key, { startup, configured, updater }: IdentityFacts): boolean =>
   updater !== null && startup !== null && startup[key] === configured[key]?.reported;
 

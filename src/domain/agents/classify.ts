@@ -11,7 +11,10 @@ export type Classified = { kind: AgentKind; reason: string };
 const ACCEPTS_REMOTE_CONFIG = 0x2n;
 const ACCEPTS_PACKAGES = 0x8n;
 const REPORTS_REMOTE_CONFIG = 0x1000n;
-/** Status, effective configuration, restart, health, heartbeat and components. A supervisor also reports its own metrics. */
+/**
+ * What the `opamp` extension alone can report: status, effective configuration, restart, health, heartbeat and
+ * components. A supervisor always has more, such as its own metrics.
+ */
 const EXTENSION_CAPABILITIES = 0x1n | 0x4n | 0x400n | 0x800n | 0x2000n | 0x4000n;
 
 type Attributes = Readonly<Record<string, unknown>>;
@@ -27,11 +30,14 @@ export const isOperatorBridge = (serviceName: string, attributes: Attributes): b
   attributes[BRIDGE_MODE] !== undefined ||
   STANDALONE_BRIDGE.every((key) => attributes[key] !== undefined);
 
-/** An application's SDK may speak OpAMP too. */
+/** Excludes applications, whose OpenTelemetry SDK may also use OpAMP. */
 const isCollector = (attributes: Attributes): boolean =>
   attributes["service.name"] !== undefined && attributes["telemetry.sdk.language"] === undefined;
 
-/** `serviceName` is the identifying attribute `service.name`, empty when absent. The reason also names what it lacks. */
+/**
+ * `serviceName` is the identifying attribute `service.name`, empty when absent. The returned reason also names any
+ * missing capability.
+ */
 export function classifyAgent(
   serviceName: string,
   capabilities: bigint,

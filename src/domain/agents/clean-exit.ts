@@ -1,21 +1,25 @@
 /**
- * Supervisor 0.149.0 can take the old collector's exit for a crash of the new one. It then reports FAILED with exit code
- * 0, and keeps that status while the new collector runs. So the collector's health decides about this one report.
+ * Supervisor 0.149.0 can mistake the old collector's exit for a crash of the new one. It then reports FAILED with exit
+ * code 0, and keeps that status while the new collector runs. So for this one error, the collector's health decides the
+ * status.
  */
 import { CONFIG_STATUS } from "../rollout/attempt/attempt-facts.ts";
 
 const CLEAN_EXIT = /^Agent exited unexpectedly with exit code 0 while applying configuration/;
 const EXIT = /^Agent process PID=\d+ exited unexpectedly, exit code=(-?\d+)/;
 
-/** `status` and `error` are those of the configuration, `lastError` that of the collector's health. */
+/**
+ * `status` and `error` come from the remote configuration status. `healthy` and `lastError` come from the health
+ * report.
+ */
 export type ConfigHealth = { status: number; error: string; healthy: boolean; lastError: string };
 
 const isUndecided = ({ status, error }: ConfigHealth): boolean =>
   status === CONFIG_STATUS.applying && CLEAN_EXIT.test(error);
 
 /**
- * The status that replaces the one in `now`. Undefined: that one stands. `before`: the state before this message, if it
- * was about the same configuration.
+ * Returns the corrected status, or undefined to keep the one in `now`. `before` is the state before this message, if it
+ * was for the same configuration.
  */
 export function reviewCleanExit(
   before: ConfigHealth | undefined,

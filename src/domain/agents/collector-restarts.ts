@@ -14,6 +14,6 @@ export function readRestarts(health: Health, nowMs: number): CollectorRestarts |
   const count = Number(reported.status);
   const lastMs = Number(reported.statusTimeUnixNano / 1_000_000n);
   if (count === 0 || lastMs === 0) return { count, lastAtMs: null };
-  // The report of an offline updater ages.
+  // An offline updater cannot reset its count, so it expires here.
   return nowMs - lastMs > HOUR_MS ? { count: 0, lastAtMs: null } : { count, lastAtMs: lastMs };
 }

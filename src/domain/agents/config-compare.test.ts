@@ -21,28 +21,28 @@ describe("drift", () => {
     ["another duration", "t: 10s", "t: 10m", ["t"]],
     ["another header", "headers: {a: x}", "headers: [{name: a, value: y}]", ["headers.a"]],
     ["a map in place of a value", "a: x", "a: {x: 1}", ["a"]],
-    ["a flag", "a: true", "a: false", ["a"]],
+    ["another boolean", "a: true", "a: false", ["a"]],
     ["nothing: a number as text", "a: 5", 'a: "5"', []],
     ["nothing: the same duration", "t: 3600s", "t: 1h0m0s", []],
-    ["nothing: a map of defaults for nothing", "a: null", "a: {b: 1}", []],
-    ["nothing: a whole part from a file", 'a: "${file:/x.yaml}"', "a: {b: [1]}", []],
-    ["a dollar sign that is no expression", 'a: "$${x}"', 'a: "$${y}"', ["a"]],
-    ["nothing: a list of headers sent, a map run", "h: [{key: a, value: x}]", "h: {a: x}", []],
+    ["nothing: null filled with defaults", "a: null", "a: {b: 1}", []],
+    ["nothing: a section loaded from a file", 'a: "${file:/x.yaml}"', "a: {b: [1]}", []],
+    ["a change after an escaped dollar sign", 'a: "$${x}"', 'a: "$${y}"', ["a"]],
+    ["nothing: a list of headers shown as a map", "h: [{key: a, value: x}]", "h: {a: x}", []],
     ["a component without settings that is gone", "receivers: {nop: null}", "receivers: {}", ["receivers.nop"]],
     ["a section that is gone", "processors: {batch: {}}", "{}", ["processors.batch"]],
     ["a component from a file that is gone", 'exporters: {a: "${file:/a}"}', "exporters: {}", ["exporters.a"]],
     ["a component in another case", "exporters: {otlp/a: {}}", "exporters: {otlp/A: {}}", ["exporters.otlp/a"]],
     ["a pipeline that is gone", "service: {pipelines: {logs: {}}}", "{}", ["service.pipelines.logs"]],
     [
-      "the processors of a pipeline are gone",
+      "a pipeline whose processors are gone",
       "service: {pipelines: {logs: {processors: [batch], exporters: []}}}",
       "service: {pipelines: {logs: {}}}",
       ["service.pipelines.logs.processors"],
     ],
-    ["all extensions are gone", "service: {extensions: [a]}", "service: {}", ["service.extensions"]],
+    ["a service whose extensions are all gone", "service: {extensions: [a]}", "service: {}", ["service.extensions"]],
     ["nothing: a component id is trimmed", 'receivers: {"nop/ a ": {}}', "receivers: {nop/a: {}}", []],
     ["nothing: a second OpAMP extension", "extensions: {opamp/b: {}}", "extensions: {opamp: {}, opamp/b: {}}", []],
-  ])("%s", (_, sent, effective, expected) => {
+  ])("the comparison detects %s", (_, sent, effective, expected) => {
     expect(paths(sent, effective)).toEqual(expected);
   });
 
@@ -108,7 +108,7 @@ describe("drift", () => {
     expect(paths(`service: {telemetry: {${sent}}}`, `service: {telemetry: {${effective}}}`)).toHaveLength(count);
   });
 
-  it("the projection differs from what was sent only where the host does", () => {
+  it("the projection differs from the sent configuration only at drifted values", () => {
     const sent = { exporters: { a: { tls: { insecure: false }, timeout: "60s", endpoint: "x" }, b: {} } };
     const { projection } = compareConfig(sent, { exporters: { a: { timeout: "1m0s", endpoint: "y" } } });
     expect(projection).toEqual({ exporters: { a: { ...sent.exporters.a, endpoint: "y" } } });

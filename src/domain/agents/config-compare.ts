@@ -10,7 +10,9 @@ export type Difference = { path: string; sent: unknown; effective: unknown };
 export const isMap = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-/** Holds a provider's expression, `${env:X}`: its value is the host's. `$$` is a dollar sign. */
+/**
+ * Whether the value contains an expression such as `${env:X}`, which the host expands. `$$` is an escaped dollar sign.
+ */
 export const hasExpression = (value: unknown): value is string =>
   typeof value === "string" && /(?:^|[^$])(?:\$\$)*\$\{/.test(value);
 
@@ -25,15 +27,15 @@ export type Comparison = {
 const ABSENT = Symbol("absent");
 type Walk = { differences: Difference[]; unknown: string[]; path: string[] };
 
-/** Both as parsed YAML. */
+/** Both arguments are parsed YAML. */
 export function compareConfig(sent: unknown, effective: unknown): Comparison {
   const walk: Walk = { differences: [], unknown: [], path: [] };
   return { differences: walk.differences, unknown: walk.unknown, projection: project(sent, effective, walk) };
 }
 
 /**
- * The drifted paths; null when there is no verdict. For a host that has not acknowledged the configuration, "no drift" is
- * taken as proof that it runs it, so every setting must be seen.
+ * The drifted paths, or null if drift cannot be determined. For a host that has not acknowledged the configuration, "no
+ * drift" counts as proof that it runs it, so the dump must show every setting.
  */
 export function driftOf({ differences, unknown }: Comparison, isAcknowledged: boolean): string[] | null {
   if (!isAcknowledged && differences.length === 0 && unknown.length > 0) return null;
@@ -173,7 +175,7 @@ function componentOf(map: Record<string, unknown>, id: string): unknown {
 /** Built once for each map, because a search for each missing key takes quadratic time. */
 const lowerCaseKeys = new WeakMap<object, Map<string, string>>();
 
-/** The member of that name; header names are written in any case. */
+/** Looks up `key`, falling back to a case-insensitive match, because header names can be in any case. */
 export function memberOf(map: Record<string, unknown>, key: string): unknown {
   if (Object.hasOwn(map, key)) return map[key];
   const keys =
@@ -189,7 +191,7 @@ export function memberOf(map: Record<string, unknown>, key: string): unknown {
 }
 export const isAbsent = (value: unknown): boolean => value === ABSENT;
 
-/** `[{name: a, value: 1}]`, or `key` for `name`, as `{a: 1}`; undefined when the list is another one. */
+/** Converts `[{name: a, value: 1}]` or `[{key: a, value: 1}]` to `{a: 1}`. Returns undefined for any other list. */
 export function namedValues(list: readonly unknown[]): Record<string, unknown> | undefined {
   const pairs = list.map((entry): [string, unknown] | undefined => {
     if (!isMap(entry) || !("value" in entry)) return undefined;

@@ -9,7 +9,7 @@ export type ConfigNeeds = { components: string[]; pipelines: string[] };
 
 const SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
 
-/** `data`: the configuration as parsed YAML. Names are `receivers/otlp`, sorted, each once. */
+/** `data` is the parsed YAML. Component names have the form `receivers/otlp`, and are sorted and unique. */
 export function needsOf(data: unknown): ConfigNeeds {
   if (!isMap(data)) return { components: [], pipelines: [] };
   const components = SECTIONS.flatMap((section) => keysOf(data[section]).map((id) => `${section}/${typeOf(id)}`));
@@ -22,17 +22,20 @@ const keysOf = (value: unknown): string[] => (isMap(value) ? Object.keys(value) 
 /** `otlp/backup` is a component of type `otlp`. */
 const typeOf = (id: string): string => (id.split("/")[0] ?? id).trim();
 
-/** One spelling of a component's name: `otlphttp` and `otlp_http` are the same. */
+/** Normalizes a component name, so that `otlphttp` equals `otlp_http`. */
 const plainName = (name: string): string => name.replaceAll("_", "");
 
-/** A build that has either name of a renamed type counts as having both; the collector has the last word. */
+/**
+ * A build that has either name of a renamed type counts as having both; the collector still rejects a name that it does
+ * not know.
+ */
 const RENAMED = RENAMES.map(
   ({ section, oldName, name }) => [plainName(`${section}/${oldName}`), plainName(`${section}/${name}`)] as const,
 );
 
 /**
- * Names of a build's components as `missing_components` of the database compares them; `components`: type names by
- * section.
+ * A build's component names in the normalized form that the SQL function `missing_components` compares. `components`
+ * maps each section to its type names.
  */
 export function availableNames(components: ReadonlyMap<string, readonly string[]>): string[] {
   const names = new Set<string>();
@@ -45,8 +48,8 @@ export function availableNames(components: ReadonlyMap<string, readonly string[]
 }
 
 /**
- * Which of `needed` (names as `needsOf` gives them) a build lacks, whichever spelling or name of a renamed type it uses;
- * `components`: the build's type names by section.
+ * The names in `needed` (from `needsOf`) that a build lacks, ignoring spelling and renames. `components` maps each
+ * section to the build's type names.
  */
 export function lackingComponents(
   needed: readonly string[],

@@ -1,4 +1,4 @@
-/** Whether a value in a collector's effective configuration is the one that was sent, in the collector's own spelling. */
+/** Compares a sent value with its effective value, allowing for the ways in which a collector rewrites values. */
 
 /** `path` is the place of the value in the configuration. */
 export function sameScalar(sent: unknown, effective: unknown, path: readonly string[]): boolean {

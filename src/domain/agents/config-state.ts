@@ -8,9 +8,9 @@ import { isBaseConfig } from "./base-config.ts";
 import { SEE_HOST_LOG } from "./agent-error.ts";
 
 export type ConfigFacts = {
-  /** Hexadecimal, or null. */
+  /** The hexadecimal hash of the last configuration that the agent received, or null if none. */
   receivedHash: string | null;
-  /** RemoteConfigStatuses. */
+  /** A value of OpAMP's `RemoteConfigStatuses` enum. */
   status: number;
   error: string;
   sentHash: string | null;
@@ -18,9 +18,11 @@ export type ConfigFacts = {
   sentBy: "offer" | "resync" | "take_back" | null;
   failedHash: string | null;
   failedError: string;
-  /** The sent configuration that the effective one fully contains. Null if none does, or it was not checked. */
+  /**
+   * The hash of the sent configuration that the effective one fully contains. Null if none does, or it was not checked.
+   */
   effectiveOf: string | null;
-  /** Components that the desired configuration needs and the build lacks. Null: unknown. */
+  /** Components that the desired configuration needs and the build lacks. Null if unknown. */
   missing: readonly string[] | null;
 };
 export type ConfigState =

@@ -44,7 +44,7 @@ describe("drift", () => {
   const paths = (sent: string, effective: string) =>
     compareConfig(parse(sent), parse(effective)).differences.map(({ path }) => path);
 
-  it("is not what a collector adds, rewrites, expands or hides", () => {
+  it("ignores values that a collector adds, rewrites, expands or hides", () => {
     expect(paths(SENT, EFFECTIVE)).toEqual([]);
   });
   it("the projection is what was sent when nothing differs", () => {
@@ -57,7 +57,7 @@ describe("drift", () => {
       }),
     );
   });
-  it("keys like __proto__ are keys", () => {
+  it("keys such as __proto__ are treated as ordinary keys", () => {
     const hostile: unknown = JSON.parse('{"__proto__": {"polluted": 1}, "constructor": {"x": 1}}');
     expect(compareConfig(hostile, hostile).differences).toEqual([]);
     expect(redactConfig(hostile, [hostile])).toEqual(hostile);
@@ -84,7 +84,7 @@ describe("a redacted effective configuration", () => {
   it.each([
     ["a token", "exporters: {x: {token: planted}}"],
     ["a password in a list", "x: {passwords: [planted]}"],
-    ["a key of an API", "x: {api_key: planted, apiKey: planted}"],
+    ["an API key", "x: {api_key: planted, apiKey: planted}"],
     ["a header in a map", "headers: {authorization: planted}"],
     ["a header in a list", "headers: [{name: authorization, value: planted}]"],
     ["a header in a list of keys", "headers: [{key: X-Auth-Token, value: planted}]"],
@@ -98,9 +98,9 @@ describe("a redacted effective configuration", () => {
     ["credentials in a URL", "endpoint: https://u:planted@h/p"],
     ["a token in a query", "endpoint: https://h/p?access_token=planted&x=1"],
     ["a bearer in any text", 'x: "send Bearer planted-abc now"'],
-    ["what lies below a secret key", "secret: {a: {b: [planted]}}"],
-    ["a credential in deep", "receivers: {sql: {datasource: {credentials: {user: planted}}}}"],
-  ])("masks %s without anything sent", (_, effective) => {
+    ["everything under a secret key", "secret: {a: {b: [planted]}}"],
+    ["a deeply nested credential", "receivers: {sql: {datasource: {credentials: {user: planted}}}}"],
+  ])("masks %s even if no configuration was sent", (_, effective) => {
     expect(shown(effective)).not.toContain("planted");
     expect(shown(effective)).toContain(MASK);
   });
@@ -125,13 +125,13 @@ describe("a redacted effective configuration", () => {
     expect(shown("a: [planted, planted]", 'a: ["${env:S}"]')).not.toContain("planted");
     expect(shown("a: planted", 'a: {b: "${env:S}"}')).not.toContain("planted");
   });
-  it("an older configuration counts too", () => {
+  it("masks values that were expanded from an older configuration too", () => {
     expect(shown("x: planted", "x: fixed", 'x: "${env:S}"')).not.toContain("planted");
   });
 });
 
 describe("what a configuration needs", () => {
-  it("every defined component by its type, and the pipelines", () => {
+  it("includes the type of every defined component, and the pipelines", () => {
     const needs = needsOf(
       parse(
         "receivers: {otlp/a: {}, otlp/b: {}}\nexporters: {otlphttp: {}}\nservice: {pipelines: {traces: {}, logs/2: {}}}",
@@ -152,7 +152,7 @@ describe("what a configuration needs", () => {
   });
 });
 
-describe("healthy", () => {
+describe("collector health", () => {
   const facts = {
     healthy: true,
     pipelines: ["traces"],
@@ -161,16 +161,16 @@ describe("healthy", () => {
     wantedVersion: "1.0.0",
   };
   it.each([
-    ["as it should be", {}, true],
-    ["not healthy", { healthy: false }, false],
+    ["a healthy collector with the desired version and pipelines", {}, true],
+    ["an unhealthy collector", { healthy: false }, false],
     ["another version", { version: "0.9.0" }, false],
-    ["any version when none is wanted", { version: "0.9.0", wantedVersion: null }, true],
-    ["no collector at all: an empty map", { pipelines: [] }, false],
+    ["any version when none is desired", { version: "0.9.0", wantedVersion: null }, true],
+    ["a report without pipelines", { pipelines: [] }, false],
     ["a pipeline that does not run", { expected: ["traces", "logs"] }, false],
     ["one more pipeline than it should run", { pipelines: ["logs", "traces"] }, true],
-    ["nothing known of pipelines", { pipelines: null, expected: null }, true],
-    ["a configuration of its own", { expected: null }, true],
-  ])("%s", (_, change, ok) => {
+    ["unknown pipelines", { pipelines: null, expected: null }, true],
+    ["a collector with its own configuration", { expected: null }, true],
+  ])("is evaluated for %s", (_, change, ok) => {
     expect(evaluateHealth({ ...facts, ...change }).ok).toBe(ok);
   });
   it("pipelines are read from the names of the health report", () => {
@@ -200,12 +200,17 @@ describe("the state of a configuration", () => {
     ["applying", { status: 2 }, 0, "applying"],
     ["applied", {}, 0, "applied"],
     ["failed", { status: 3, error: "exit code 1", failedHash: "b", failedError: "exit code 1" }, 0, "failed"],
-    ["returned by the agent", { receivedHash: "a", failedHash: "b", failedError: "no" }, 0, "returned"],
-    ["taken back", { receivedHash: "a", sentHash: "a", sentBy: "take_back", failedHash: "b" }, 0, "returned"],
+    ["reverted by the agent", { receivedHash: "a", failedHash: "b", failedError: "no" }, 0, "returned"],
+    [
+      "reverted by the server",
+      { receivedHash: "a", sentHash: "a", sentBy: "take_back", failedHash: "b" },
+      0,
+      "returned",
+    ],
     ["good again after an older failure", { failedHash: "x" }, 0, "applied"],
-    ["received in a way that is not known", { status: 9 }, 0, "sent"],
-    ["not for this build", { missing: ["receivers/kafka"] }, 0, "incompatible"],
-  ] as const)("%s", (_, change, nowMs, state) => {
+    ["received with an unknown status", { status: 9 }, 0, "sent"],
+    ["incompatible with the build", { missing: ["receivers/kafka"] }, 0, "incompatible"],
+  ] as const)("is derived for the case: %s", (_, change, nowMs, state) => {
     expect(configState({ ...facts, ...change }, nowMs).state).toBe(state);
   });
   it("says who reverted it and why", () => {
@@ -217,14 +222,14 @@ describe("the state of a configuration", () => {
 describe("connection history", () => {
   const at = (ms: number, event: "connected" | "disconnected") => ({ at: new Date(ms), event, detail: "x" });
   const names = (rows: { event: string }[]) => rows.map(({ event }) => event);
-  it("has changes only", () => {
+  it("records only net changes", () => {
     expect(names(worthARow([at(0, "connected")], QUIET).rows)).toEqual(["connected"]);
     expect(names(worthARow([at(0, "disconnected"), at(1, "connected")], QUIET).rows)).toEqual([]);
     expect(names(worthARow([at(0, "disconnected"), at(1, "connected"), at(2, "disconnected")], QUIET).rows)).toEqual([
       "disconnected",
     ]);
   });
-  it("says once that an agent flaps, until it is quiet", () => {
+  it("records a flapping agent once, until it is stable again", () => {
     let state = QUIET;
     const rows: string[] = [];
     for (let i = 0; i < 40; i++) {

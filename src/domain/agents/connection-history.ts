@@ -14,7 +14,7 @@ const MAX_CHANGES = 6;
 
 export const QUIET: Flapping = { recentMs: [], flapping: false };
 
-/** `changes`: of one agent since the last batch, in their order. */
+/** `changes` are one agent's events since the last batch, oldest first. */
 export function worthARow(
   changes: readonly ConnectionChange[],
   before: Flapping,

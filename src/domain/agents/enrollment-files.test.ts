@@ -10,7 +10,7 @@ const FIRST = { server: "https://a.example.com", token: "first" };
 const filesFor = (choices: EnrollmentChoices, existing: ExistingFiles = {}): Record<string, string> =>
   Object.fromEntries(enrollmentFiles(choices, existing).map(({ name, content }) => [name, content]));
 
-it("changes nothing when it runs again, even without the earlier options", () => {
+it("enrolling again changes no file, even without the earlier options", () => {
   const files = filesFor({ ...FIRST, transport: "http", caFile: "/ca.pem" });
   expect(parse(files["supervisor"] ?? "").server).toMatchObject({
     endpoint: "https://a.example.com/v1/opamp",

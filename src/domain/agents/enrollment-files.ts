@@ -1,4 +1,7 @@
-/** The files that `myriarch-updater enroll` writes: the snippet's on a new host, and edited ones on an enrolled host. */
+/**
+ * The files that `myriarch-updater enroll` writes. A new host gets the snippet's files; an enrolled host's files are
+ * edited.
+ */
 import { isMap, parseDocument, Scalar, type Document } from "yaml";
 import { editYaml, setDefault, settingIn } from "../updater/supervisor-config.ts";
 import {
@@ -18,7 +21,7 @@ export type EnrollmentChoices = {
   token: string;
   /** Undefined keeps the supervisor's current transport; a new host uses WebSocket. */
   transport?: SnippetTransport | undefined;
-  /** Where the private CA will be; undefined keeps the current setting. */
+  /** The path of the private CA's certificate; undefined keeps the current setting. */
   caFile?: string | undefined;
   /** Names the collector of a new host. Its `trust` also replaces the signer of an enrolled host. */
   collector?: HostCollector | undefined;
@@ -32,7 +35,7 @@ const AGENT_ENV = ["agent", "env"];
 const LOGS = ["diagnostics", "logs"];
 const ENDPOINT = ["server", "endpoint"];
 
-/** Only the choices change in an existing file. Everything else in it is the operator's. */
+/** In an existing file, only the settings in `choices` change. The operator's other edits are kept. */
 export function enrollmentFiles(
   choices: EnrollmentChoices,
   existing: ExistingFiles,

@@ -18,11 +18,14 @@ describe("the enrollment snippet", () => {
     ["https://fleet.example.com/", "http", "https://fleet.example.com/v1/opamp"],
     ["http://127.0.0.1:8080", "websocket", "ws://127.0.0.1:8080/v1/opamp"],
     ["http://127.0.0.1:8080", "http", "http://127.0.0.1:8080/v1/opamp"],
-  ] as const)("of %s over %s leads to %s; an updater always has a socket", (publicUrl, transport, endpoint) => {
-    const made = of(transport, publicUrl);
-    expect(parse(content("supervisor", made))).toMatchObject({ server: { endpoint } });
-    expect(parse(content("updater", made))).toMatchObject({ server: { endpoint: endpoint.replace(/^http/, "ws") } });
-  });
+  ] as const)(
+    "for %s over %s points the supervisor to %s, and the updater always to WebSocket",
+    (publicUrl, transport, endpoint) => {
+      const made = of(transport, publicUrl);
+      expect(parse(content("supervisor", made))).toMatchObject({ server: { endpoint } });
+      expect(parse(content("updater", made))).toMatchObject({ server: { endpoint: endpoint.replace(/^http/, "ws") } });
+    },
+  );
 
   it("enables the required capabilities, and marks the optional ones", () => {
     expect(parse(content("supervisor"))).toMatchObject({
@@ -54,7 +57,7 @@ describe("the enrollment snippet", () => {
     expect(supervisor.agent.config_files).toEqual([path("base"), "$REMOTE_CONFIG"]);
   });
 
-  it("is a configuration that the updater takes without a warning", () => {
+  it("has an updater.yaml that parses without a warning", () => {
     expect(parseUpdaterConfig(content("updater"), "updater.yaml")).toMatchObject({ ok: true, warnings: [] });
   });
 
@@ -69,7 +72,7 @@ describe("the enrollment snippet", () => {
     expect(parse(content("supervisor")).agent.env).toEqual({ MYRIARCH_ENROLLMENT_TOKEN: "" });
   });
 
-  it.skipIf(process.platform === "win32")("as a script writes the same files, with their modes", () => {
+  it.skipIf(process.platform === "win32")("in script form writes the same files with the same modes", () => {
     const folder = mkdtempSync(join(tmpdir(), "snippet-"));
     const made = withToken(of(), "myr_enroll_secret");
     try {

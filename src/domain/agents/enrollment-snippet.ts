@@ -23,7 +23,7 @@ export const UPSTREAM_COLLECTOR: HostCollector = { name: DEFAULT_DISTRIBUTION, b
 
 /** The server shows a token only at its creation and does not store it, so snippets use a placeholder. */
 const TOKEN_PLACEHOLDER = "<enrollment token>";
-/** The variable of the supervisor's service that holds the token. */
+/** The environment variable that passes the token to the supervisor's service. */
 export const TOKEN_VARIABLE = "MYRIARCH_ENROLLMENT_TOKEN";
 
 export const PATHS = LINUX_LAYOUT.paths;
@@ -87,8 +87,8 @@ export const withToken = (snippet: EnrollmentSnippet, token: string): Enrollment
 });
 
 /**
- * A shell script that writes the files, for root on a host; below `$PREFIX` if that is set. A file that holds the token is
- * never readable by others, also not while it is written.
+ * A shell script, to run as root, that writes the files (under `$PREFIX` if set). A file that contains the token is
+ * never readable by other users, even while it is being written.
  */
 export function snippetScript({ files, next }: EnrollmentSnippet): string {
   const END = "END_OF_FILE";

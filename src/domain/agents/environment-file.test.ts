@@ -7,7 +7,7 @@ it("reads quotes, escapes and continued lines as systemd does", () => {
   expect(parseEnvironmentFile(text)).toEqual({ A: "1", B: 'x " \\n', C: "one\nD=two", E: "ab", F: "it's", H: "" });
 });
 
-it("writes any value so that it is read back, and changes nothing the second time", () => {
+it("any written value is parsed back unchanged, and repeating an edit changes nothing", () => {
   const values = fc.string({ unit: fc.constantFrom("a", "é", " ", "\n", "\r", "'", '"', "\\", "$", "#", "=", "B=") });
   fc.assert(
     fc.property(values, values, (A, C) => {

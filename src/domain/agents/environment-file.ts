@@ -1,4 +1,7 @@
-/** Reads and edits files in the syntax of systemd's `EnvironmentFile=`. Values are secrets, so no problem quotes a line. */
+/**
+ * Reads and edits files in the syntax of systemd's `EnvironmentFile=`. Values are secrets, so error messages never
+ * include a line's content.
+ */
 
 /** An undefined value removes the variable. */
 export type VariableChanges = ReadonlyMap<string, string | undefined>;

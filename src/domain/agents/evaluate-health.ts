@@ -9,7 +9,7 @@ export type HealthFacts = {
   /** Pipelines of the expected configuration. Null if Myriarch sent none, or they are unknown. */
   expected: readonly string[] | null;
   version: string;
-  /** Null: any. */
+  /** Null if any version is acceptable. */
   wantedVersion: string | null;
 };
 export type HealthVerdict = { ok: true } | { ok: false; because: string };
@@ -30,7 +30,7 @@ const no = (because: string): HealthVerdict => ({ ok: false, because });
 
 const PIPELINE = "pipeline:";
 
-/** Pipelines of a health report's map: `pipeline:traces` is `traces`. */
+/** Extracts the pipeline names from a health report's component keys: `pipeline:traces` becomes `traces`. */
 export const pipelinesOf = (components: Iterable<string>, limit = 200): string[] =>
   Array.from(components)
     .filter((name) => name.startsWith(PIPELINE))

@@ -3,7 +3,7 @@
  * time or an unhealthy report resets it. Silence does not.
  */
 export type HealthReport = { healthy: boolean; startTimeUnixNano: bigint };
-/** `Moment`: whatever the caller keeps time in. */
+/** `Moment` is the caller's timestamp type. */
 export type HealthSince<Moment> = { healthy: boolean; healthySince: Moment | null; startTimeNanos: bigint };
 
 /** State after a report that arrived at `now`. */
@@ -20,7 +20,7 @@ export function healthAfter<Moment>(
 
 type Component = { healthy: boolean; componentHealthMap: ReadonlyMap<string, Component> };
 
-/** Names of unhealthy components, `pipeline:traces/receiver:otlp`, sorted; at most `limit` of them. */
+/** The sorted paths of up to `limit` unhealthy components, such as `pipeline:traces/receiver:otlp`. */
 export function unhealthyComponents(root: Component, limit = 200): string[] {
   const found: string[] = [];
   const walk = (component: Component, path: string): void => {

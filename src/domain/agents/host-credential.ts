@@ -12,39 +12,42 @@ export const isHostSecret = (secret: string): boolean => secret.startsWith(HOST_
 
 export const exchangeRequest = z.object({
   hostName: z.string().regex(/^[^\p{C}]{1,255}$/u, "must be 1 to 255 printable characters"),
-  /** Of the updater and the collector, if they have run before. */
+  /** The instance UIDs of the host's updater and collector, if they have run before. */
   instanceUids: z.array(z.guid()).max(2).default([]),
-  /** The host credential that the host has now. */
+  /** The host's current secret, if it has one. */
   current: z.string().max(MAX_SECRET_CHARS).optional(),
-  /** The host will use the shared token, and only asks whether it may. */
+  /** True if the host will keep using the shared token, and only checks that this is allowed. */
   shared: z.boolean().default(false),
 });
 export type ExchangeRequest = z.output<typeof exchangeRequest>;
 
 export const exchangeResponse = z.object({
-  /** Null: no new credential is needed. */
+  /** Null if no new credential is needed. */
   secret: z
     .string()
     .regex(/^myr_host_[\w-]{20,}$/)
     .max(MAX_SECRET_CHARS)
     .nullable(),
-  /** The host's agents keep their instance UIDs, and from then on need the new secret. */
+  /** True if the host's agents keep their instance UIDs. They must then connect with the new secret. */
   keepsIdentity: z.boolean(),
 });
 export type ExchangeResponse = z.output<typeof exchangeResponse>;
 
-/** The answer to a host that revokes its own credential. `shared`: it stays valid, because clones of the host use it. */
+/**
+ * The response to a host that revokes its own credential. `shared` means that the credential stays valid, because
+ * clones of the host use it.
+ */
 export const selfRevocation = z.object({ outcome: z.enum(["revoked", "already_invalid", "shared"]) });
 export type SelfRevocation = z.output<typeof selfRevocation>;
 
 export type ExchangeFacts = {
   token: { id: string; succeeds: readonly string[]; isClosed: boolean };
   current: { host: string; tokenId: string; isRevoked: boolean } | undefined;
-  /** One of the host's agents uses the shared token. */
+  /** True if one of the host's agents already uses the shared token. */
   isMember: boolean;
   shared: boolean;
 };
-/** `host`: the identity that the new secret continues. */
+/** `host` is the existing host identity that the new secret takes over, or undefined for a new identity. */
 export type Exchange = { do: "keep" | "refuse" } | { do: "issue"; host: string | undefined };
 
 export function decideExchange({ token, current, isMember, shared }: ExchangeFacts): Exchange {
@@ -59,11 +62,11 @@ export function decideExchange({ token, current, isMember, shared }: ExchangeFac
 /** What a secret was issued for. `claims`: instance UIDs that the host had with the shared token. */
 export type HostGrant = { host: string; tokenId: string; hostName: string; claims: readonly string[]; issuedAt: Date };
 
-/** Whether a secret shows that its issuer knew the enrollment token. Those of release 0.3.0 do not. */
+/** Whether a secret proves that its issuer knew the enrollment token. Secrets from release 0.3.0 carry no proof. */
 export type Proof = "valid" | "invalid" | "absent";
 export type RecoveringToken = { watchOnly: boolean; unprovenUntilMs: number | null };
 
-/** Whether a secret that the database lacks is taken for one that a restore has lost, and not for a forgery. */
+/** Whether to treat a secret that is not in the database as lost in a restore, rather than as forged. */
 export function isRecoverable(proof: Proof, { watchOnly, unprovenUntilMs }: RecoveringToken, nowMs: number): boolean {
   if (watchOnly) return false;
   return proof === "valid" || (proof === "absent" && unprovenUntilMs !== null && nowMs < unprovenUntilMs);
@@ -73,7 +76,10 @@ export type RecoveryFacts = {
   /** The host's latest revocation. */
   revokedAt: Date | null;
   hasValidSecret: boolean;
-  /** When a user deleted the host, if its token is closed. That is how a host that shares a token is cut off. */
+  /**
+   * When a user deleted the host, or null if its token is not closed. Deleting it is how an operator cuts off a host
+   * that uses a shared token.
+   */
   removedAt: Date | null;
 };
 

@@ -2,7 +2,7 @@
 import semver from "semver";
 import { isUntestedSupervisor, supervisorProblem, TESTED_SUPERVISORS } from "../updater/supervisor-support.ts";
 
-/** Updaters send it since 0.3.0. */
+/** Updaters report this attribute since release 0.3.0. */
 export const SUPERVISOR_VERSION_ATTRIBUTE = "dev.myriarch.updater.supervisor_version";
 
 export const HOST_PROGRAMS = ["updater", "supervisor"] as const;
@@ -12,7 +12,7 @@ export type VersionNotice = { program: HostProgram; level: (typeof NOTICE_LEVELS
 
 const UPDATERS = { oldest: "0.1.0", complete: "0.3.0" };
 
-/** Nothing is said about a version that is unknown, or about a development build (0.0.0). */
+/** Returns no notice for an unknown version or a development build (0.0.0). */
 export function versionNotice(program: HostProgram, reported: string | null): VersionNotice | undefined {
   const version = semver.coerce(reported)?.version;
   if (version === undefined || version === "0.0.0") return undefined;

@@ -4,14 +4,17 @@ import { expect, it } from "vitest";
 import { evaluateOwnership, needsFullState, type Owner, type DisplacedProcess } from "./identity.ts";
 
 type Process = { next: bigint; startTimeNanos: bigint };
-/** What happens before the displaced one is back. `lost`: messages of its own that never arrived; `said`: of the holder. */
+/**
+ * What happens before the displaced process reconnects. `lost` counts its messages that never arrive, and `said` counts
+ * the messages that the current holder sends.
+ */
 type Turn = { lost: number; said: number; collectorIsUp: boolean };
 
 const turn = fc.record({ lost: fc.nat(3), said: fc.nat(6), collectorIsUp: fc.boolean() });
 const MOST_TURNS = 12;
 const turns = fc.array(turn, { minLength: MOST_TURNS, maxLength: MOST_TURNS });
 
-/** The verdicts until somebody is renamed or not heard any more. `second` has just begun, on a host of the same name. */
+/** Returns the verdicts up to the first that is not `take`. `second` has just started, on a host with the same name. */
 function takeTurns(first: Process, second: Process, all: readonly Turn[]): string[] {
   let owner: Owner = {
     credential: "token:a",
@@ -42,7 +45,7 @@ function takeTurns(first: Process, second: Process, all: readonly Turn[]): strin
   return verdicts;
 }
 
-it("a host and its clone are never taken for one supervisor, and one of them soon gets another UID", () => {
+it("a host and its clone are never mistaken for one supervisor, and one of them soon gets another UID", () => {
   fc.assert(
     fc.property(fc.bigInt(1n, 12n), turns, (next, all) => {
       const verdicts = takeTurns({ next, startTimeNanos: 7n }, { next: 0n, startTimeNanos: 8n }, all);

@@ -40,11 +40,11 @@ export type Owner = {
   credential: string;
   hostCredential?: string | undefined;
   hostName: string;
-  /** Highest sequence number known. */
+  /** The highest sequence number known for this UID. */
   sequence: bigint | undefined;
-  /** The managed process's start time, from the health report. 0: unknown. */
+  /** The managed process's start time, from the health report. 0 if unknown. */
   startTimeNanos: bigint;
-  /** Whether it has a live connection, in this process or in another one. */
+  /** Whether the owner has a live connection, and if so, to this replica or another one. */
   held: "no" | "here" | "elsewhere";
 };
 /** A process that recently lost its UID to another connection. It is remembered in case it reconnects. */

@@ -8,15 +8,21 @@ export type OfferFacts = {
   intent: Intent;
   awaitsRestoreCheck: boolean;
   isExcludedByToken: boolean;
-  /** The blockers that stop its intent. */
+  /** The active blockers that apply to `intent`. */
   blockedBy: readonly Blocker[];
-  /** It was sent before, so the host may have begun it. */
+  /** True if the offer was sent before, so the host may have started on it. */
   sentBefore: boolean;
-  /** The host has the other part of this change, and must not be left between the two. */
+  /**
+   * True if the host already has the other part (version or configuration) of this change, and must not be left half
+   * updated.
+   */
   isSecondPart?: boolean;
 };
 
-/** Whether a forward offer never arrived and is blocked now. `isKnown`: the reconnected host reports it. */
+/**
+ * Whether a forward offer never arrived and is blocked now. `isKnown` is true if the reconnected host reports the
+ * offer.
+ */
 export const isLost = (
   { direction, sentBefore, blockedBy, awaitsRestoreCheck }: OfferFacts,
   isKnown: boolean,
@@ -34,6 +40,9 @@ export function mayLeave({
   return admit({ intent, blockers: blockedBy, isUnderWay, sending, nowMs: 0 }).is === "admitted";
 }
 
-/** Whether a package offer that is still open needs a fresh token: half of the TTL is over. A TTL of 0 never ages. */
+/**
+ * Whether an open package offer needs a new download token, because half of its TTL has passed. A TTL of 0 never
+ * expires.
+ */
 export const tokenIsHalfSpent = (tokenAtMs: number, ttlMs: number, nowMs: number): boolean =>
   ttlMs > 0 && nowMs - tokenAtMs >= ttlMs / 2;

@@ -7,8 +7,8 @@
 const LONGEST_MS = 5_000;
 
 /**
- * Milliseconds from now for each of `count` agents: no faster than another replica admits them, as far as five seconds
- * allow, each at a random moment of its own slot. `chance` is in [0, 1).
+ * Returns the delay in milliseconds for each of `count` agents. Delays are spaced at another replica's admission rate,
+ * or closer if needed to fit `LONGEST_MS`. `chance` returns a random number in [0, 1) for jitter.
  */
 export function planDisconnects(count: number, acceptPerSecond: number, chance: () => number): number[] {
   const slotMs = Math.min(1000 / acceptPerSecond, LONGEST_MS / count);

@@ -14,6 +14,6 @@ test.each([
   ["Windows line ends", service("\n            - nop\n").replaceAll("\n", "\r\n"), false],
   ["an alias, which is not resolved", service(" *shared\n"), true],
   ["JSON", '{"service":{"pipelines":{"logs":{"receivers":["otlp"]}}}}', true],
-])("receivesData of %s", (_, yaml, expected) => {
+])("receivesData tells whether a pipeline has a real receiver, given %s", (_, yaml, expected) => {
   expect(receivesData(yaml)).toBe(expected);
 });

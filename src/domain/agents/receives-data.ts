@@ -8,7 +8,7 @@ const SERVICE = /^service:.*\n(?:[ \t#].*\n|\n)*/m;
 const RECEIVERS = /^[ \t]+receivers:[ \t]*(?:\[([^\]\n]*)\]|\n((?:[ \t]*- .*\n)+))/gm;
 const MOST_CHARS = 256_000;
 
-/** In doubt it does, because such a host is then changed with more care. */
+/** Returns true when in doubt, because a host that receives data is updated more cautiously. */
 export function receivesData(yaml: string): boolean {
   if (!yaml.includes("pipelines")) return false;
   const service = yaml.length > MOST_CHARS ? undefined : SERVICE.exec(`${yaml.replaceAll("\r", "")}\n`)?.[0];

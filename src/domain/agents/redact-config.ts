@@ -9,7 +9,7 @@ import { maskValue } from "../secrets/mask.ts";
 import { itemPlace, labelOf, memberPlace, rootPlace, type Flows, type Place } from "../secrets/place.ts";
 import { MASK, replaceRanges, valueFinder, type Range } from "../secrets/spans.ts";
 
-/** `sent`: the configurations that it may derive from, as parsed YAML. */
+/** `sent` lists the configurations, as parsed YAML, that `effective` may have come from. */
 export function redactConfig(effective: unknown, sent: readonly unknown[], flows?: Flows): unknown {
   const learned = new Set<string>();
   const shown = redact(effective, sent, { place: rootPlace(flows), isUnsure: false, learned });
@@ -64,14 +64,14 @@ function redactList(value: readonly unknown[], sent: readonly unknown[], walk: W
   return value.map((entry, i) => redact(entry, isUnsure ? [] : fitting.map((list) => list[i]), inner(i)));
 }
 
-/** An entry of a list of headers that was sent as a map. */
+/** Redacts one entry of a header list that was sent as a map. */
 function redactNamed(entry: Record<string, unknown>, maps: readonly Record<string, unknown>[], walk: Walk): unknown {
   const name = labelOf(entry) ?? "";
   const place = memberPlace(walk.place, name);
   return { ...entry, value: redact(entry["value"], membersOf(maps, name), { ...walk, place }) };
 }
 
-/** A text that was sent: nothing in it is a secret of the host. */
+/** Marks a text that came from the server, and therefore contains none of the host's secrets. */
 class AsSent {
   readonly text: string;
   constructor(text: string) {

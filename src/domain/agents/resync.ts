@@ -2,7 +2,7 @@
 import { allows, type Blocker } from "../rollout/blockers.ts";
 
 export type ResyncFacts = {
-  /** Null: none renders, or it belongs to another version than the host runs. */
+  /** Null if the desired configuration does not render, or is for a version that the host does not run. */
   desired: string | null;
   /** A rollout or catch-up has sent the desired configuration to this host before. */
   wasSent: boolean;

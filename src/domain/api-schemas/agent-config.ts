@@ -1,4 +1,4 @@
-/** Configuration of one agent, and commands to it, as the API shows them. */
+/** API schemas for an agent's configuration, and for commands to an agent. */
 import { z } from "zod";
 import { reason, time, timeOrNull, uid } from "./common.ts";
 

@@ -1,4 +1,4 @@
-/** Agents as the API shows them. */
+/** API schemas for agents. */
 import { z } from "zod";
 import { AGENT_KINDS } from "../agents/classify.ts";
 import { HOST_PROGRAMS, NOTICE_LEVELS } from "../agents/host-programs.ts";
@@ -240,7 +240,7 @@ export const agentAttempts = z.object({
     .describe("Open attempts first, then newest first. At most 200."),
 });
 
-/** The cursor holds a host name of up to 255 characters, each up to six bytes in JSON, as base64. */
+/** Fits a base64-encoded host name of 255 characters, each of which can take six bytes in JSON. */
 const MAX_CURSOR_CHARS = 2_200;
 export const agentQuery = pageQuery.extend({
   cursor: z.string().max(MAX_CURSOR_CHARS).optional(),

@@ -1,4 +1,4 @@
-/** Artifacts as the API shows them, and what one depot answers. */
+/** API schemas for artifacts, and for a depot's status, scrubs and adoption. */
 import { z } from "zod";
 import { REPLICATION_STATES } from "../artifact/replication-state.ts";
 import { nodeStatus } from "../depot/node-status.ts";

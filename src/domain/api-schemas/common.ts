@@ -1,9 +1,9 @@
-/** Pieces that several resources of the API share. Times are RFC 3339 in UTC. */
+/** Schemas that several API resources share. Times are RFC 3339 in UTC. */
 import { z } from "zod";
 
 export const time = z.string().describe("RFC 3339, UTC");
 export const timeOrNull = time.nullable();
-/** Rows per page; `next` of the answer is the cursor of the following one. */
+/** Pagination parameters. To get the following page, pass the response's `next` as `cursor`. */
 export const pageQuery = z.object({
   limit: z.coerce.number().int().min(1).max(500).default(100),
   cursor: z.string().max(300).optional(),
@@ -17,7 +17,7 @@ export const reason = z.string().trim().max(500);
 /** Any 16 bytes: OpAMP recommends UUIDv7 for an agent's UID, but does not require its version bits. */
 export const uid = z.guid();
 export const dnsName = z.string().regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
-/** Values of one query parameter with commas between them; a repeated parameter is refused. */
+/** A comma-separated list in one query parameter. Repeating the parameter is an error. */
 export const listOf = <T>(item: z.ZodType<T, string>, max: number) =>
   z
     .string()
@@ -25,8 +25,8 @@ export const listOf = <T>(item: z.ZodType<T, string>, max: number) =>
     .transform((text) => text.split(","))
     .pipe(z.array(item).min(1).max(max));
 export const uuidList = listOf(uid, 200);
-/** Cursor of a list in the order of a plan. */
+/** A numeric cursor, such as a target's position in the plan. */
 export const ordCursor = z.string().regex(/^\d{1,9}$/);
-/** Cursor that only its list can read. */
+/** An encoded cursor that only the endpoint that issued it can interpret. */
 export const opaqueCursor = z.string().regex(/^[\w-]{1,600}$/);
 export const flag = z.enum(["true", "false"]).transform((text) => text === "true");

@@ -1,4 +1,4 @@
-/** Freezes over REST. */
+/** API schemas for freezes. */
 import { z } from "zod";
 import { dnsName, reason, time, timeOrNull } from "./common.ts";
 

@@ -1,4 +1,4 @@
-/** The repository as the API shows it. */
+/** API schemas for the Git sync status, applied commits and validation issues. */
 import { z } from "zod";
 import { ISSUE_CODES } from "../gitops/issue-codes.ts";
 import { codedError, openEnum } from "./codes.ts";

@@ -1,4 +1,4 @@
-/** Notices over REST. */
+/** API schemas for notices. */
 import { z } from "zod";
 import { NOTICE_KINDS, NOTICE_STATES } from "../notices.ts";
 import { codedError } from "./codes.ts";

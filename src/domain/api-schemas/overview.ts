@@ -1,4 +1,4 @@
-/** The overview in one call, and search over everything. */
+/** API schemas for the overview and the global search. */
 import { z } from "zod";
 import { HOST_PROGRAMS } from "../agents/host-programs.ts";
 import { FIRST_INSTALL_STATES } from "../first-install/state.ts";

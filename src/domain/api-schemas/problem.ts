@@ -1,4 +1,4 @@
-/** RFC 9457 problem details, as every error of the API is answered. */
+/** RFC 9457 problem details, the body of every API error response. */
 import { z } from "zod";
 import { ROLES } from "../access/roles.ts";
 import { errorCode } from "./codes.ts";
@@ -19,10 +19,10 @@ export const problem = z.object({
 });
 export type Problem = z.output<typeof problem>;
 
-/** Beside `problems`: of calls that ask a depot, a receiver or the repository. */
+/** An additional error response for endpoints that call another service, such as a depot or the Git repository. */
 export const badGateway = { 502: problem } as const;
 
-/** The answers that any guarded call may give beside its own. */
+/** The error responses that any authenticated endpoint can return. */
 export const problems = {
   400: problem,
   401: problem,

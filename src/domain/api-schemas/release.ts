@@ -1,4 +1,4 @@
-/** Releases over REST. */
+/** API schemas for releases and distributions. */
 import { z } from "zod";
 import { withoutV } from "../updater/version.ts";
 
@@ -38,7 +38,7 @@ export const releaseChange = z.object({
   changed: z.boolean(),
   rollouts: z.array(z.string()).describe("Rollouts that were paused or resumed, as `FLEET/N`."),
 });
-/** A DELETE often comes without a body; it then lacks the reason. */
+/** The body is optional, because many clients send a DELETE without one. */
 export const deleteBody = z.strictObject({ reason: reason.optional() }).nullish();
 export const releaseDeleted = z.object({
   distribution: z.string(),

@@ -1,4 +1,4 @@
-/** Pins and retention over REST. */
+/** API schemas for release pins and retention. */
 import { z } from "zod";
 import { reason, time, timeOrNull } from "./common.ts";
 

@@ -1,4 +1,4 @@
-/** The rollback of a fleet, and the preview of any rollback. */
+/** API schemas for rolling back a fleet, and for previewing the rollback of a fleet or a rollout. */
 import { z } from "zod";
 import { OBSTACLES } from "../rollout/rollback-target.ts";
 import { siblingFleets } from "./commit.ts";

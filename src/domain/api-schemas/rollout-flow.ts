@@ -1,4 +1,4 @@
-/** What the data flow check found in a wave and on a target. */
+/** API schemas for the data flow gate's results, per wave and per target. */
 import { z } from "zod";
 import { SIGNALS } from "../data-flow/summary.ts";
 import { FLOW_STATES, type FlowState } from "../rollout/data-flow-gate/flow-check.ts";

@@ -10,7 +10,7 @@ import { flag, listOf, opaqueCursor, ordCursor, time, uid } from "./common.ts";
 const facet = <T extends z.ZodType>(value: T) => z.array(z.object({ value, count: z.int() }));
 const index = z.int().nullable();
 
-/** One target. A tuple, and words by their number: ten thousand of them are below one megabyte. */
+/** One target, as a tuple with enum values encoded as indexes, so that 10,000 rows fit in one megabyte. */
 const row = z
   .tuple([uid, z.string(), z.int().nullable(), z.int(), z.int(), index, index, z.int()])
   .describe(

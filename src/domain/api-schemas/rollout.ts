@@ -1,4 +1,4 @@
-/** Rollouts as the API shows them. Words and states are those of the rollout itself. */
+/** API schemas for rollouts, waves, targets and controls. */
 import { z } from "zod";
 import { siblingFleets } from "./commit.ts";
 import { FAILURE_CLASSES, STEPS } from "../brand.ts";
@@ -43,7 +43,7 @@ export const CONTROL_NAMES = [
 export type ControlName = (typeof CONTROL_NAMES)[number];
 
 const phase = z.enum(PHASES);
-/** An object with each phase by name, so that clients know that every one is there. */
+/** One required property per phase, so that generated clients know that every phase is present. */
 const perPhase = Object.fromEntries(PHASES.map((it) => [it, z.int()])) as Record<(typeof PHASES)[number], z.ZodInt>;
 const counts = z.object(perPhase).describe("Number of targets per phase of their current attempt.");
 const back = z.int().describe("Succeeded targets whose attempt was a rollback, so they are in their previous state.");

@@ -45,7 +45,7 @@ export const chooseBody = z.strictObject({
     .transform(withoutV),
   reason: reason.optional().describe("Required."),
 });
-/** A DELETE often comes without a body; it then lacks the reason. */
+/** The body is optional here, so that a DELETE without one gets the error for a missing reason. */
 export const unchooseBody = z.strictObject({ reason: reason.optional() }).nullish().describe("`reason` is required.");
 export const choiceChange = z.object({
   fleet: z.string(),

@@ -1,4 +1,4 @@
-/** The report on watched collectors. */
+/** API schemas for the report on watched collectors. */
 import { z } from "zod";
 import { withoutV } from "../updater/version.ts";
 import { uid } from "./common.ts";

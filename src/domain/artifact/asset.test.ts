@@ -4,7 +4,7 @@ import { assetName, assetUrls, isArtifactRef, parseChecksum, platformOf, platfor
 const ref = { distribution: "otelcol-contrib", version: "0.162.0", os: "linux", arch: "amd64" };
 
 describe("names of a release's files", () => {
-  test("an asset is <distribution>_<version>_<os>_<arch>.tar.gz below its tag, its proofs beside it [U33][U110]", () => {
+  test("an asset is <distribution>_<version>_<os>_<arch>.tar.gz under its tag, next to its checksum and signature bundle [U33][U110]", () => {
     expect(assetName(ref)).toBe("otelcol-contrib_0.162.0_linux_amd64.tar.gz");
     expect(assetUrls("https://mirror.example.com/releases/", ref)).toEqual({
       archive: "https://mirror.example.com/releases/v0.162.0/otelcol-contrib_0.162.0_linux_amd64.tar.gz",
@@ -45,23 +45,23 @@ describe("names of a release's files", () => {
     { ...ref, version: "0.162" },
     { ...ref, version: "0.162.0/../.." },
     { ...ref, arch: "a b" },
-  ])("$distribution $version $arch makes no file name", (bad) => expect(isArtifactRef(bad)).toBe(false));
+  ])("$distribution $version $arch is not a valid artifact reference", (bad) => expect(isArtifactRef(bad)).toBe(false));
 });
 
 describe("checksum files", () => {
   const hex = "0123456789abcdef".repeat(4);
   test.each([
     ["bare, as upstream writes it", hex],
-    ["with a newline", `${hex}\n`],
-    ["with a file name", `${hex}  otelcol-contrib_0.162.0_linux_amd64.tar.gz\n`],
+    ["followed by a newline", `${hex}\n`],
+    ["followed by a file name", `${hex}  otelcol-contrib_0.162.0_linux_amd64.tar.gz\n`],
     ["in capitals", hex.toUpperCase()],
-  ])("%s: the digest is read", (_, text) => expect(parseChecksum(text)).toBe(hex));
+  ])("the digest is parsed when it is %s", (_, text) => expect(parseChecksum(text)).toBe(hex));
 
   test.each([
     ["empty", ""],
     ["63 characters", hex.slice(1)],
     ["65 characters", `${hex}0`],
     ["a page of HTML", "<!doctype html>"],
-    ["not at the beginning", ` ${hex}`],
-  ])("%s: malformed", (_, text) => expect(parseChecksum(text)).toBeUndefined());
+    ["a leading space", ` ${hex}`],
+  ])("malformed content is rejected: %s", (_, text) => expect(parseChecksum(text)).toBeUndefined());
 });

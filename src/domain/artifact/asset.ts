@@ -28,7 +28,7 @@ const ARCH_ALIASES: Readonly<Record<string, string>> = {
 };
 const SYSTEM_ALIASES: Readonly<Record<string, string>> = { win32: "windows" };
 
-/** The platform of an archive for what an agent reports; undefined: `unsupported_platform`. */
+/** Maps the OS and architecture that an agent reports to an archive's platform. Undefined if it is unsupported. */
 export function platformOf(os: string, arch: string): Platform | undefined {
   const system = own(SYSTEM_ALIASES, os.toLowerCase()) ?? os.toLowerCase();
   const machine = own(ARCH_ALIASES, arch.toLowerCase()) ?? arch.toLowerCase();
@@ -78,7 +78,7 @@ const PLACEHOLDER = /\{(name|version|os|arch)\}/g;
 
 const lastSegment = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-/** Why a configuration may not use this template, or undefined. */
+/** Explains why an `archivePath` template is invalid. Undefined if it is valid. */
 export function archivePathProblem(template: string): string | undefined {
   const segments = template.replaceAll(PLACEHOLDER, "x").split("/");
   if (!segments.every((segment) => /^[\w.+-]+$/.test(segment) && !/^\.+$/.test(segment)))
@@ -99,7 +99,7 @@ function fillPath(template: string, { distribution: name, version, os, arch }: A
   return template.replaceAll(PLACEHOLDER, (_, key: keyof typeof values) => values[key]);
 }
 
-/** The archive that a file at the distribution's source is; undefined when its name does not fit the template. */
+/** Parses a file name from the distribution's source. Undefined if it does not match the `archivePath` template. */
 export function parseSourceName(name: string, distribution: string, archivePath: string): ArtifactRef | undefined {
   const anyOf = (words: Iterable<string>): string => [...words].join("|");
   const patterns = {
@@ -118,7 +118,7 @@ export function parseSourceName(name: string, distribution: string, archivePath:
   return version === undefined || arch === undefined ? undefined : { distribution, version, os, arch };
 }
 
-/** The three files of an asset below `sourceBaseUrl`. */
+/** The URLs of an archive, its checksum file and its signature bundle. */
 export function assetUrls(sourceBaseUrl: string, ref: ArtifactRef, archivePath = UPSTREAM_ARCHIVE_PATH): AssetUrls {
   const archive = `${sourceBaseUrl.replace(/\/+$/, "")}/${fillPath(archivePath, ref)}`;
   return { archive, checksum: `${archive}.sha256`, bundle: `${archive}.sigstore.json` };
@@ -126,5 +126,7 @@ export function assetUrls(sourceBaseUrl: string, ref: ArtifactRef, archivePath =
 
 const CHECKSUM = /^([0-9a-fA-F]{64})(?:$|\s)/;
 
-/** The digest in a checksum file: 64 hexadecimal characters, with or without newline and file name behind them. */
+/**
+ * Reads the digest from a checksum file: 64 hexadecimal characters, optionally followed by whitespace and a file name.
+ */
 export const parseChecksum = (text: string): string | undefined => CHECKSUM.exec(text)?.[1]?.toLowerCase();

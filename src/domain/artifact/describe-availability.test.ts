@@ -19,15 +19,15 @@ test("a fully replicated artifact has no message", () => {
 });
 
 test.each<[string, Partial<ArtifactAvailability>, number]>([
-  ["as many as are wanted", { have: ["d1"], lack: ["d2", "d3", "d4"] }, 3],
-  ["as many as answer", { have: ["d1"], lack: ["d2"] }, 2],
-  ["nodes that do not answer block nobody", { have: ["d1"], silent: ["d2", "d3"] }, 1],
-  ["one at least, also when nobody answers", { have: [], silent: ["d1"] }, 1],
+  ["minCopies copies if enough depots are reachable", { have: ["d1"], lack: ["d2", "d3", "d4"] }, 3],
+  ["only as many copies as there are reachable depots", { have: ["d1"], lack: ["d2"] }, 2],
+  ["no copies on unreachable depots", { have: ["d1"], silent: ["d2", "d3"] }, 1],
+  ["at least one copy, even if no depot is reachable", { have: [], silent: ["d1"] }, 1],
 ])("a wave needs %s", (_what, change, want) => expect(wantedCopies(artifact(change), 3)).toBe(want));
 
 test.each<[string, Partial<ArtifactAvailability>, object]>([
   [
-    "not verified yet, with what went wrong last",
+    "not verified yet, with the last error",
     { state: "fetching", have: [], error: "502 from the mirror" },
     {
       says: "waiting for otelcol 0.162.0 linux_amd64 to be fetched and verified; last error: 502 from the mirror",
@@ -36,7 +36,7 @@ test.each<[string, Partial<ArtifactAvailability>, object]>([
     },
   ],
   [
-    "too few copies: how many of how many, where, and where next",
+    "on too few depots, with the depots that have and lack it",
     { have: ["d1"], lack: ["d2", "d3"] },
     {
       says: "otelcol 0.162.0 linux_amd64 is on 1 of 3 required depots (d1)",
@@ -54,7 +54,7 @@ test.each<[string, Partial<ArtifactAvailability>, object]>([
     },
   ],
   [
-    "enough of those that answer, fewer than should be: degraded",
+    "degraded: on all reachable depots, but fewer than minCopies",
     { have: ["d1"], silent: ["d2", "d3"] },
     {
       says: "degraded: otelcol 0.162.0 linux_amd64 is on 1 of 3 required depots (d1); d2, d3 are unreachable",
@@ -63,7 +63,7 @@ test.each<[string, Partial<ArtifactAvailability>, object]>([
     },
   ],
   [
-    "lost, and who lacks it",
+    "lost, with the depots that lack it",
     { have: [], lack: ["d1", "d2"], error: "404" },
     {
       says: "no reachable depot has otelcol 0.162.0 linux_amd64: d1, d2 lack it; last error: 404",
@@ -72,7 +72,7 @@ test.each<[string, Partial<ArtifactAvailability>, object]>([
     },
   ],
   [
-    "out of reach, and who has it",
+    "only on an unreachable depot",
     { have: [], silent: ["d2"] },
     {
       says: "no reachable depot has otelcol 0.162.0 linux_amd64: no depot is reachable; d2 has it but is unreachable",
@@ -80,7 +80,9 @@ test.each<[string, Partial<ArtifactAvailability>, object]>([
       lost: true,
     },
   ],
-])("%s", (_what, change, note) => expect(of(change)).toEqual(note));
+])("the availability message describes an artifact that is %s", (_what, change, note) =>
+  expect(of(change)).toEqual(note),
+);
 
 test("the worst of several artifacts decides the message", () => {
   const note = of({ have: ["d1"] }, { name: "b", have: [], lack: ["d1"] }, { have: ["d1"], lack: ["d2"] });

@@ -4,7 +4,7 @@
  */
 import { plural } from "../plural.ts";
 export type ArtifactAvailability = {
-  /** `otelcol-contrib 0.162.0 linux_amd64`. */
+  /** For example, `otelcol-contrib 0.162.0 linux_amd64`. */
   name: string;
   state: "absent" | "fetching" | "verified" | "failed";
   /** The error of the last fetch, or empty. */
@@ -15,7 +15,7 @@ export type ArtifactAvailability = {
   lack: readonly string[];
   /** Unreachable depots that last reported a copy. */
   silent: readonly string[];
-  /** A host of the control plane has it staged. */
+  /** True if a worker has the artifact in its staging folder. */
   staged: boolean;
 };
 export type ArtifactsNote = {
@@ -31,7 +31,7 @@ export function wantedCopies({ have, lack }: ArtifactAvailability, minCopies: nu
   return Math.max(1, Math.min(minCopies, have.length + lack.length));
 }
 
-/** Describes the artifact in the worst state and counts the others. Null: all have enough copies. */
+/** Describes the artifact in the worst state and counts the others. Null if all have enough copies. */
 export function describeAvailability(
   artifacts: readonly ArtifactAvailability[],
   minCopies: number,

@@ -31,12 +31,12 @@ const GITHUB_ATOM = `<?xml version="1.0" encoding="UTF-8"?>
 describe("an index of releases", () => {
   test.each([
     [
-      "Atom of GitHub, GitLab: other programs' tags and candidates are passed over",
+      "a GitHub or GitLab Atom feed, without other programs' tags and pre-releases",
       GITHUB_ATOM,
       ["0.163.0", "0.162.0"],
     ],
     [
-      "JSON of releases: drafts and candidates do not count",
+      "release JSON, without drafts and pre-releases",
       JSON.stringify([
         { tag_name: "v0.161.0", draft: false, prerelease: false },
         { tag_name: "v0.164.0", draft: true },
@@ -65,8 +65,8 @@ describe("an index of releases", () => {
     ],
     ["an empty folder", "<html><body><pre></pre></body></html>", []],
     ["a feed without entries", '<feed xmlns="http://www.w3.org/2005/Atom"></feed>', []],
-    ["a byte order mark before it", '\uFEFF[{"tag_name":"v1.0.0"}]', ["1.0.0"]],
-  ])("%s", (_, text, versions) => {
+    ["JSON with a byte order mark", '\uFEFF[{"tag_name":"v1.0.0"}]', ["1.0.0"]],
+  ])("is parsed from %s", (_, text, versions) => {
     expect(readReleaseIndex(text)).toEqual(versions);
   });
 
@@ -76,7 +76,7 @@ describe("an index of releases", () => {
     ["broken JSON", '[{"tag_name":'],
     ["another XML", '<?xml version="1.0"?><Error><Code>AccessDenied</Code></Error>'],
     ["nothing", ""],
-  ])("%s is not an index", (_, text) => {
+  ])("is not found in %s", (_, text) => {
     expect(readReleaseIndex(text)).toBeUndefined();
   });
 
@@ -89,7 +89,7 @@ describe("an index of releases", () => {
     expect([many.length, many[0]]).toEqual([MAX_RELEASES, `0.${MAX_RELEASES + 9}.0`]);
   });
 
-  test("names versions without a v only where the distribution's layout has them", () => {
+  test("includes versions without a v prefix only if the distribution's layout uses them", () => {
     const listing = '<html><a href="1.2.3/">a</a><a href="v1.2.4/">b</a><a href="2027/">c</a></html>';
     expect(readReleaseIndex(listing)).toEqual(["1.2.4"]);
     expect(readReleaseIndex(listing, true)).toEqual(["1.2.4", "1.2.3"]);
@@ -101,14 +101,14 @@ describe("an index of releases", () => {
     ["newest", ["0.4.0"], ["0.4.0", "0.3.0", "0.1.0"]],
     ["newest", [], ["0.3.0", "0.1.0"]],
     ["recent", ["0.2.0"], ["0.3.0", "0.2.0", "0.1.0"]],
-  ] as const)("read with coverage %s and listing %j leaves %j known", (coverage, listed, kept) => {
+  ] as const)("with coverage %s that lists %j results in the known versions %j", (coverage, listed, kept) => {
     expect(rememberVersions(["0.3.0", "0.1.0"], listed, coverage)).toEqual(kept);
   });
 
   test("is parsed quickly even if crafted to be slow", () => {
     const evil = `<feed ${"<a ".repeat(400_000)}${"<a href=".repeat(200_000)}`;
     const cpuMs = cpuMsOf(() => expect(readReleaseIndex(evil)).toEqual([]));
-    expect(cpuMs).toBeLessThan(5_000); // linear it takes some 50 ms, quadratic it takes hours
+    expect(cpuMs).toBeLessThan(5_000); // about 50 ms if linear, hours if quadratic
   });
 });
 
@@ -132,7 +132,7 @@ describe("a release to announce", () => {
     expect(candidatesOf(many, [])).toEqual([]);
   });
 
-  test("concerns the fleets that are older, and no others", () => {
+  test("applies only to fleets on an older version of its distribution", () => {
     expect(fleetsBehind({ distribution: "otelcol-contrib", version: "0.163.0" }, uses)).toEqual([uses[0]]);
     expect(fleetsBehind({ distribution: "otelcol-k8s", version: "9.0.0" }, uses)).toEqual([]);
   });

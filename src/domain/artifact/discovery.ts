@@ -6,18 +6,18 @@
  */
 import { compareVersions, normalizeVersion } from "../updater/version.ts";
 
-/** A fleet that Git gives a collector version. */
+/** A fleet whose collector version is managed in Git. */
 export type FleetUse = { fleet: string; distribution: string; version: string };
 /** Possible new releases of one distribution, newest first. */
 export type Candidates = { distribution: string; versions: string[] };
 
-/** Releases that an index may name; the newest are kept. */
+/** The maximum number of releases kept from an index, newest first. */
 export const MAX_RELEASES = 1_000;
-/** Looked at per distribution: the newest release may not have its archives yet. */
+/** Several releases per distribution are checked, because the newest may not have its archives yet. */
 const MAX_CANDIDATES = 5;
 const ENOUGH_VERSIONS = 10;
 
-/** The versions that an index names, the newest first; undefined when the text is no index that is understood. */
+/** The versions in an index, newest first. Undefined if the text is not in a supported format. */
 export function readReleaseIndex(text: string, bareVersions = false): string[] | undefined {
   const start = text.replace(/^\uFEFF/, "").trimStart();
   const names = start.startsWith("[") ? jsonNames(start) : start.startsWith("<") ? markupNames(start) : undefined;
@@ -55,13 +55,13 @@ export function rememberVersions(known: readonly string[], listed: readonly stri
 export const hasReadEnough = (known: readonly string[], listed: readonly string[]): boolean =>
   listed.length >= ENOUGH_VERSIONS || listed.some((version) => version === known[0]);
 
-/** `tag_name` of GitHub, GitLab and Gitea; `name` of folders as nginx and Caddy list them. */
+/** Reads `tag_name` from GitHub, GitLab and Gitea releases, or `name` from an nginx or Caddy directory listing. */
 function jsonNames(text: string): string[] | undefined {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch {
-    return undefined; // whoever asked says that it is no index
+    return undefined; // the caller reports the unsupported format
   }
   if (!Array.isArray(parsed)) return undefined;
   return parsed.flatMap((entry: unknown) => {
@@ -78,7 +78,7 @@ export const isFeed = (text: string): boolean => /^\s*</.test(text) && /<feed[\s
 const LINK = /<(?:a|link)\s[^<>]{0,2000}?href\s*=\s*(?:"([^"]{1,500})"|'([^']{1,500})')/gi;
 /** The page of a release: `…/releases/tag/v1.2.3` (GitHub, Gitea), `…/-/releases/v1.2.3` (GitLab). */
 const RELEASE_PAGE = /\/releases\/(?:tag\/)?(v?\d[^/?#]*)$/;
-/** A folder beside the others: `v1.2.3/`, `./v1.2.3/`, `/mirror/v1.2.3/`. */
+/** A version's folder in a directory listing: `v1.2.3/`, `./v1.2.3/`, `/mirror/v1.2.3/`. */
 const FOLDER = /(?:^|\/)(v?\d[^/?#]*)\/$/;
 
 /** Atom has one link per release, a listing one per folder. */
@@ -96,7 +96,7 @@ const decoded = (href: string): string => {
   try {
     return decodeURIComponent(href);
   } catch {
-    return href; // not encoded as a URL is: its name is no version either
+    return href; // invalid percent-encoding; the link is matched undecoded
   }
 };
 
@@ -116,7 +116,7 @@ export const fleetsBehind = (
   uses: readonly FleetUse[],
 ): FleetUse[] => uses.filter((use) => use.distribution === distribution && compareVersions(use.version, version) < 0);
 
-/** The delay until the next poll. A failure shortens a long interval. 0: poll only on request. */
+/** The delay until the next poll. A failure shortens a long interval. 0 means that polls happen only on request. */
 export const nextLookMs = (everyMs: number, failed: boolean): number =>
   failed ? Math.min(everyMs, RETRY_MS) : everyMs;
 const RETRY_MS = 15 * 60_000;

@@ -10,7 +10,7 @@ export type KeylessRule = {
   certificateIdentityRegexp: string;
   certificateOidcIssuer: string;
 };
-/** `publicKeys` holds one or more keys in PEM format. */
+/** `publicKeys` contains one or more keys in PEM format. */
 export type TrustRule = KeylessRule | { publicKeys: string };
 
 /** Sent as a bearer token, or with `username` as basic authentication. */

@@ -11,9 +11,9 @@ export type IndexSettings = DistributionSettings & IndexKeys;
 
 export type IndexSource = {
   url: string;
-  /** For the origin of `url` only. */
+  /** Send these only to the origin of `url`. */
   credentials?: MirrorCredentials;
-  /** Whether `1.2.3` names a release, as `v1.2.3` always does. */
+  /** Whether a name without the `v` prefix, such as `1.2.3`, also counts as a release. */
   bareVersions: boolean;
 };
 

@@ -7,7 +7,7 @@ const P256_PRIME = 2n ** 256n - 2n ** 224n + 2n ** 192n + 2n ** 96n - 1n;
 const P256_B = 0x5ac635d8aa3a93e7b3ebbd55769886bc651d06b0cc53b0f63bce3c3e27d2604bn;
 const MAX_KEYS = 8;
 
-/** Each key as base64 DER. `because` never repeats the text, which may be a private key. */
+/** Returns each key as base64 DER. `because` never quotes the input, which may be a private key. */
 export function readPublicKeys(text: string): { ok: true; keys: string[] } | { ok: false; because: string } {
   if (text.includes("PRIVATE KEY")) return { ok: false, because: "contains a private key; use the text of cosign.pub" };
   const keys = Array.from(text.matchAll(PEM), ([, body = ""]) => body.replaceAll(/\s/g, ""));

@@ -14,4 +14,6 @@ test.each([
   ["bytes=0-1,3-4", undefined],
   ["lines=0-1", undefined],
   ["bytes=-", undefined],
-])("the range %s of ten bytes", (header, expected) => expect(rangeOf(header, 10)).toEqual(expected));
+])("the Range header %s is resolved against a 10-byte file", (header, expected) =>
+  expect(rangeOf(header, 10)).toEqual(expected),
+);

@@ -28,7 +28,7 @@ test.each([
   ['<https://a.example/r?page=1>; rel="first", <https://a.example/r?page=9>; rel="last"', undefined],
   ['<https://a.example/r>; rel="next-archive"', undefined],
   ['<http://[>; rel="next"', undefined],
-])("Link: %s", (link, next) => {
+])("the next page, if any, is read from the Link header %s", (link, next) => {
   expect(nextPageOf(headers({ link }), "https://a.example/r")?.href).toBe(next);
 });
 

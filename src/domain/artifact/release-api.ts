@@ -36,11 +36,14 @@ export function nextPageOf(header: HeaderOf, page: string): URL | undefined {
   return (target === undefined ? null : URL.parse(target, page)) ?? undefined;
 }
 
-/** GitHub asks for a minute when it names no time. The upper bound keeps a wrong header from ending discovery. */
+/**
+ * Bounds for a rate-limit wait. GitHub recommends one minute if the response gives no time. The upper bound keeps a bad
+ * header from stopping discovery forever.
+ */
 export const MIN_LIMIT_MS = 60_000;
 const MAX_LIMIT_MS = 24 * 3_600_000;
 
-/** How long the headers forbid another request; undefined if they do not. GitLab's lack the prefix `x-`. */
+/** How long the headers forbid another request; undefined if they do not. GitLab's headers have no `x-` prefix. */
 export function rateLimitMs(header: HeaderOf, nowMs: number): number | undefined {
   const limit = (name: string): string | null => header(`x-ratelimit-${name}`) ?? header(`ratelimit-${name}`);
   const retryAfter = header("retry-after");

@@ -19,16 +19,16 @@ const counts = (it: Partial<CopyCounts>): CopyCounts => ({
 
 describe("an artifact's replication status", () => {
   test.each<[string, Partial<CopyCounts>, ReplicationHealth]>([
-    ["nobody has it", { lacking: 3 }, "lost"],
-    ["only nodes that do not answer have it", { lacking: 1, silent: 2 }, "unreachable"],
-    ["staged, on its way", { lacking: 3, staged: 1 }, "none"],
-    ["two of three", { have: 2, lacking: 1 }, "degraded"],
-    ["two, and the third does not answer", { have: 2, silent: 1 }, "degraded"],
-    ["two and transfers run: it is still too few", { have: 2, lacking: 1, pending: 1 }, "degraded"],
-    ["three, and a fourth lacks it", { have: 3, lacking: 1 }, "partial"],
-    ["the same, and it is coming", { have: 3, lacking: 1, pending: 1 }, "healing"],
-    ["everywhere", { have: 3 }, "replicated"],
-  ])("%s", (_, it, word) => {
+    ["no depot has it", { lacking: 3 }, "lost"],
+    ["only unreachable depots have it", { lacking: 1, silent: 2 }, "unreachable"],
+    ["it is only staged", { lacking: 3, staged: 1 }, "none"],
+    ["two of three depots have it", { have: 2, lacking: 1 }, "degraded"],
+    ["two depots have it and the third is unreachable", { have: 2, silent: 1 }, "degraded"],
+    ["two depots have it and a transfer is running", { have: 2, lacking: 1, pending: 1 }, "degraded"],
+    ["three depots have it and a fourth lacks it", { have: 3, lacking: 1 }, "partial"],
+    ["three depots have it and a fourth is receiving it", { have: 3, lacking: 1, pending: 1 }, "healing"],
+    ["every depot has it", { have: 3 }, "replicated"],
+  ])("is derived when %s", (_, it, word) => {
     expect(replicationHealthOf(true, counts(it), 3)).toBe(word);
   });
   test("is absent for an unneeded artifact", () =>
@@ -61,7 +61,7 @@ describe("a change of replication status", () => {
     ["lost", "replicated", "healed", false],
     ["replicated", "unreachable", "unreachable", true],
     [undefined, "degraded", "degraded", true],
-  ])("%s to %s", (before, after, kind, tell) => {
+  ])("from %s to %s gets the right history entry and notification", (before, after, kind, tell) => {
     expect(whatHappened(before, after)).toEqual(kind === undefined ? undefined : { kind, tell });
   });
   test("always notifies if it worsens to an unhealthy status", () => {

@@ -18,7 +18,7 @@ export const REPLICATION_STATES = [
  */
 export type ReplicationHealth = (typeof REPLICATION_STATES)[number];
 
-/** Counts of nodes, removed ones left out. */
+/** Where one artifact is stored. Removed depots are not counted. */
 export type CopyCounts = {
   /** Reachable depots with a copy, including draining ones. */
   have: number;
@@ -26,9 +26,9 @@ export type CopyCounts = {
   lacking: number;
   /** Unreachable depots that last reported a copy. */
   silent: number;
-  /** Hosts whose staging has it. */
+  /** Worker hosts that have the artifact in their staging folder. */
   staged: number;
-  /** Transfers of it that the running execution still has to do. */
+  /** Outstanding transfers of the artifact in the current replication run. */
   pending: number;
 };
 
@@ -58,7 +58,7 @@ export function whatHappened(
   return { kind: after, tell: after !== "partial" && isWorse };
 }
 
-/** The lower the worse. */
+/** A lower rank is a worse state. */
 const RANK: Readonly<Record<ReplicationHealth, number>> = {
   lost: 0,
   unreachable: 1,

@@ -17,26 +17,26 @@ const USER = { kind: "installed", what: "edge-1" };
 
 describe("a release", () => {
   test.each<[string, Partial<ReleaseFacts>, object]>([
-    ["that somebody needs stays, however old", { users: [USER], unneededSinceMs: 0 }, { do: "keep", because: [USER] }],
-    ["names everybody who needs it", { users: [USER, { kind: "pin", what: "kim" }] }, { do: "keep" }],
-    ["that nobody was seen to need begins its time now", {}, { do: "wait", sinceMs: NOW, untilMs: NOW + KEEP }],
-    ["stays to the last moment", { unneededSinceMs: NOW - KEEP + 1 }, { do: "wait", sinceMs: NOW - KEEP + 1 }],
-    ["goes after its time", { unneededSinceMs: NOW - KEEP }, { do: "delete", sinceMs: NOW - KEEP }],
+    ["is kept while in use, however old", { users: [USER], unneededSinceMs: 0 }, { do: "keep", because: [USER] }],
+    ["is kept if it has several uses", { users: [USER, { kind: "pin", what: "kim" }] }, { do: "keep" }],
+    ["starts its retention period when first seen unused", {}, { do: "wait", sinceMs: NOW, untilMs: NOW + KEEP }],
     [
-      "that came in since counts from then",
+      "is kept until the last millisecond of its period",
+      { unneededSinceMs: NOW - KEEP + 1 },
+      { do: "wait", sinceMs: NOW - KEEP + 1 },
+    ],
+    ["is deleted when its period ends", { unneededSinceMs: NOW - KEEP }, { do: "delete", sinceMs: NOW - KEEP }],
+    [
+      "restarts its period when it is added again",
       { unneededSinceMs: 0, touchedAtMs: NOW - DAY },
       { do: "wait", sinceMs: NOW - DAY },
     ],
-    [
-      "seen unneeded by a clock that ran ahead stays longer, not shorter",
-      { unneededSinceMs: NOW + DAY },
-      { do: "wait" },
-    ],
-  ])("%s", (_, it, expected) => {
+    ["is kept longer, not shorter, if a fast clock marked it unused", { unneededSinceMs: NOW + DAY }, { do: "wait" }],
+  ])("under retention %s", (_, it, expected) => {
     expect(retain(facts(it), NOW, KEEP)).toMatchObject(expected);
   });
 
-  test("each decision says why, in one sentence", () => {
+  test("has its retention decision explained in one sentence", () => {
     const text = (it: Partial<ReleaseFacts>): string =>
       retentionText(retain(facts(it), NOW, KEEP), (ms) => `day ${ms / DAY}`);
     expect(text({ users: [USER, { kind: "before", what: "core-1" }] })).toMatch(/edge-1.*core-1/);
@@ -47,7 +47,7 @@ describe("a release", () => {
   });
 });
 
-test("is removed in small batches, longest unused first", () => {
+test("expired releases are removed in small batches, longest unused first", () => {
   const all = [5, 1, 3, 2, 4].map((day) => facts({ version: `0.${day}.0`, unneededSinceMs: day * DAY }));
   const { chosen, more } = chooseExpired(all, NOW, { keepForMs: KEEP, atOnce: 3 });
   expect(chosen.map(({ version }) => version)).toEqual(["0.1.0", "0.2.0", "0.3.0"]);
@@ -55,7 +55,7 @@ test("is removed in small batches, longest unused first", () => {
   expect(chooseExpired(all, NOW, { keepForMs: KEEP, atOnce: 5 }).more).toBe(false);
 });
 
-/** What happens to releases between two looks, in any order; the model knows everybody who needs what. */
+/** The kinds of use that the model starts and ends, in any order, between retention runs. */
 const NEEDS = ["choose", "rollout", "install", "pin"] as const;
 const step = fc.oneof(
   fc.record({ do: fc.constantFrom("begin", "end"), need: fc.constantFrom(...NEEDS), release: fc.nat(2) }),
@@ -81,7 +81,7 @@ function createWorld() {
     version: `0.${n}.0`,
     needs: new Set<string>(),
     unneededSinceMs: null as number | null,
-    /** The last look at which somebody needed it. */
+    /** The time of the last retention run that found the release in use. */
     neededAt: 0,
     there: true,
   }));
@@ -97,7 +97,7 @@ function createWorld() {
       it.unneededSinceMs = it.needs.size > 0 ? null : (it.unneededSinceMs ?? now);
     }
   };
-  // some time after a look, as everything may have changed meanwhile
+  // Removal is a separate step, because uses can change after the check.
   const remove = (): void => {
     const there = releases.filter((it) => it.there).map(factsOf);
     for (const { version } of chooseExpired(there, now, { keepForMs: KEEP, atOnce: 1 }).chosen) {
@@ -115,7 +115,7 @@ function createWorld() {
       if (it.do === "remove") remove();
       if (it.do === "begin" && release?.there === true) release.needs.add(it.need ?? "");
       if (it.do === "end") release?.needs.delete(it.need ?? "");
-      // the way back becomes what runs, what ran becomes the way back: both stay needed
+      // A rollback swaps the installed version and the rollback target, so both stay in use.
       if (it.do === "roll back" && release?.there === true) release.needs.add("before").add("install");
     },
   };

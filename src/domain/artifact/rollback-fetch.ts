@@ -5,23 +5,26 @@ export const ROLLBACK_FETCH = {
   /** A rollout stops waiting for a source that sends nothing for this long. */
   silenceMs: 10_000,
   longestWaitMs: 120_000,
-  /** Hosts that join or catch up cause a request no more often. */
+  /** The minimum time between requests caused by hosts that join or catch up. */
   askAgainMs: 3_600_000,
   /** Each further retry waits twice as long. */
   firstRetryMs: 60_000,
   retries: 6,
-  /** Per rollout. Hosts report these versions, and must not be able to fill the depots. */
+  /**
+   * The maximum number of archives per rollout. The versions come from hosts, which must not be able to fill the
+   * depots.
+   */
   archives: 20,
 } as const;
 
 export type RollbackFetch = {
   archive: "verified" | "missing" | "revoked";
   askedAt: Date | null;
-  /** Null: no try is awaited. */
+  /** When the running fetch last made progress. Null if there is no fetch to wait for. */
   progressAt: Date | null;
 };
 
-/** `since`: the result of an earlier request is outdated. */
+/** A request made before `since` that did not succeed is repeated. */
 export function nextFetchStep(it: RollbackFetch, since: Date, now: Date): "ask" | "wait" | "none" {
   if (it.archive !== "missing") return "none";
   if (it.askedAt === null) return "ask";
@@ -30,7 +33,7 @@ export function nextFetchStep(it: RollbackFetch, since: Date, now: Date): "ask" 
   return it.askedAt < since ? "ask" : "none";
 }
 
-/** The archive for a build as a host reports it. Undefined: no source can have one. */
+/** The archive for the build that a host reports. Undefined if its name, version or platform is invalid. */
 export function archiveOf({ distribution, version, os, arch }: ArtifactRef): ArtifactRef | undefined {
   const platform = platformOf(os, arch);
   const ref = platform && { distribution, version, ...platform };

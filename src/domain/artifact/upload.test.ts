@@ -20,7 +20,7 @@ const code = (work: () => unknown): string => {
 };
 
 describe("an upload", () => {
-  test("is described by name, with the digest and the platform of each archive", () => {
+  test("lists its archives sorted by name, each with its digest and platform", () => {
     const described = describeUpload(RELEASE, [file("windows_386"), file("linux_armv7")]);
     expect(described.map(({ os, arch, sha256 }) => [os, arch, sha256])).toEqual([
       ["linux", "armv7", "a".repeat(64)],
@@ -39,31 +39,35 @@ describe("an upload", () => {
       [file("linux_amd64", { fileName: "otelcol_0.162.0_linux_amd64.tar.gz" })],
       "invalid_request",
     ],
-    ["a name that climbs", [file("linux_amd64", { fileName: "../x_0.162.0_linux_amd64.tar.gz" })], "invalid_request"],
+    [
+      "a name with path traversal",
+      [file("linux_amd64", { fileName: "../x_0.162.0_linux_amd64.tar.gz" })],
+      "invalid_request",
+    ],
     ["one archive twice", [file("linux_amd64"), file("linux_amd64")], "invalid_request"],
-    ["a platform that nobody has", [file("plan9_amd64")], "unsupported_platform"],
-    ["a platform by an agent's name", [file("linux_x64")], "unsupported_platform"],
+    ["an unknown platform", [file("plan9_amd64")], "unsupported_platform"],
+    ["a platform alias such as x64", [file("linux_x64")], "unsupported_platform"],
     ["more than 1 GiB", [file("linux_amd64", { sizeBytes: 1024 ** 3 + 1 })], "artifact_too_large"],
-    ["a checksum file without one", [file("linux_amd64", { checksum: "?" })], "checksum_malformed"],
+    ["a checksum file without a digest", [file("linux_amd64", { checksum: "?" })], "checksum_malformed"],
   ])("of %s is refused", (_, files, expected) => {
     expect(code(() => describeUpload(RELEASE, files))).toBe(expected);
   });
 });
 
 test.each(["otelcol_1.0.0_linux_amd64.tar.gz", "otelcol-k8s_0.162.0-rc.1_windows_arm64.tar.gz"])(
-  "%s is an asset",
+  "%s is a valid archive name",
   (name) => {
     expect(parseAssetName(name).ok).toBe(true);
   },
 );
 test.each(["otelcol_1.0.0_linux_amd64.zip", "otelcol_1.0_linux_amd64.tar.gz", "_1.0.0_linux_amd64.tar.gz", "x"])(
-  "%s is not an asset",
+  "%s is not a valid archive name",
   (name) => {
     expect(parseAssetName(name)).toEqual({ ok: false, because: "name" });
   },
 );
 
-describe("room", () => {
+describe("free space for an upload", () => {
   const MIB = 1024 ** 2;
   const ask = (change: Partial<RoomQuestion>) =>
     checkUploadSpace({

@@ -11,9 +11,9 @@ export type DescribedFile = UploadFile & { sha256: string; os: string; arch: str
 export const MAX_UPLOAD_FILES = 64;
 
 /**
- * The archives of a release with what their names and checksum files say, by name. Throws the first of:
- * `invalid_request` (no archive, an invalid name, another release, the same name twice), `unsupported_platform`,
- * `artifact_too_large`, `checksum_malformed`.
+ * Adds each archive's platform and digest, and sorts the archives by name. Throws the first of: `invalid_request` (no
+ * archive, an invalid name, another release, the same name twice), `unsupported_platform`, `artifact_too_large`,
+ * `checksum_malformed`.
  */
 export function describeUpload(
   { distribution, version }: Pick<ArtifactRef, "distribution" | "version">,
@@ -36,7 +36,7 @@ export function describeUpload(
     .toSorted((a, b) => (a.fileName < b.fileName ? -1 : 1));
 }
 
-/** What the name of an archive says; throws `unsupported_platform`, or `invalid_request` with the form that it must have. */
+/** Parses an archive's file name. Throws `unsupported_platform`, or `invalid_request` with the expected format. */
 export function readName(fileName: string): ArtifactRef {
   const parsed = parseAssetName(fileName);
   if (parsed.ok) return parsed.ref;
@@ -50,10 +50,10 @@ const wrong = (message: string) => failure("invalid_request", { message });
 const RESERVE_BYTES = 64 * 1024 ** 2;
 
 export type RoomQuestion = {
-  /** Bytes that this host's staging lacks of the upload. */
+  /** Bytes of the upload that are not yet in this host's staging folder. */
   stagingBytes: number;
   stagingFreeBytes: number;
-  /** Bytes that depots lack of it. */
+  /** Bytes of the upload that are not yet on the depots. */
   depotBytes: number;
   /** Reachable depots, with the free bytes of each disk that reports them. */
   depots: readonly { nodeId: string; freeBytes: readonly number[] }[];

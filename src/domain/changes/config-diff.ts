@@ -1,4 +1,4 @@
-/** The difference between two rendered configurations: what identifies it, and the text that users may see. */
+/** Diffs two rendered configurations. Provides a fingerprint for grouping equal changes, and masked text for users. */
 import { FILE_HEADERS_ONLY, formatPatch, structuredPatch, type StructuredPatch, type StructuredPatchHunk } from "diff";
 import { MAX_READ, maskedText } from "../gitops/excerpt.ts";
 import type { Flows } from "../secrets/place.ts";
@@ -24,7 +24,7 @@ export function diffConfigs(before: string, after: string): ConfigDiff {
   return { lines, hunks: (patch?.hunks ?? [replacement(lines)]).map(withRows) };
 }
 
-/** A single diff that a user asked for may search longer. */
+/** A higher limit than `MAX_EDITS`, for a single diff that a user requested. */
 const MAX_REQUESTED_EDITS = 2_000;
 
 export function boundedPatch(oldFileName: string, newFileName: string, before: string, after: string): StructuredPatch {
@@ -72,8 +72,8 @@ export const hasOverlongChange = ({ hunks, lines }: ConfigDiff): boolean =>
   );
 
 /**
- * The changed lines with the YAML keys above them. Line numbers and unchanged neighbors do not count,
- * except for the item before a list item: the order of a pipeline's processors matters.
+ * Identifies a change by its changed lines and their parent YAML keys. Line numbers and unchanged neighbors do not
+ * count, except for the item before a list item: the order of a pipeline's processors matters.
  */
 export function fingerprintOf({ hunks, lines }: ConfigDiff): string {
   const parents = { before: parentFinder(lines.before), after: parentFinder(lines.after) };
@@ -113,7 +113,10 @@ const withText = ({ rows, ...range }: Hunk, lines: Sides): StructuredPatchHunk =
   lines: rows.map(({ mark, side, at }) => `${mark}${lines[side][at] ?? ""}`),
 });
 
-/** Fills a patch of two exact texts with the lines of their masked forms. A changed secret stays a changed line. */
+/**
+ * Replaces the lines of a patch between unmasked texts with those of the masked `before` and `after`. A changed secret
+ * still shows as a changed line.
+ */
 export function withLinesOf(patch: StructuredPatch, before: string, after: string): StructuredPatch {
   const lines = { before: linesOf(before), after: linesOf(after) };
   return { ...patch, hunks: patch.hunks.map((hunk) => withText(withRows(hunk), lines)) };

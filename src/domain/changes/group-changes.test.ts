@@ -21,7 +21,7 @@ const batch = (...lines: string[]): string => `processors:\n  batch:\n${lines.ma
 const each = (names: string[], texts: (name: string) => [string | null, string]): Host[] =>
   names.map((name) => ({ name, before: texts(name)[0], after: texts(name)[1] }));
 
-describe("hosts are one group", () => {
+describe("hosts with the same change", () => {
   test.each<[string, (name: string) => [string | null, string], boolean]>([
     ["with their name beside the change", (it) => [batch(`a: ${it}`, "b: 1"), batch(`a: ${it}`, "b: 2")], false],
     [
@@ -38,7 +38,7 @@ describe("hosts are one group", () => {
     ["when a name is a word of the change", (it) => [batch(`a: ${it}`), batch(`a: ${it}`, "b: debug")], false],
     ["with a secret of their own", (it) => [batch("a: 1"), batch("a: 1", `password: x${uidOf(it)}`)], true],
     ["with a first configuration", (it) => [null, batch(`a: ${it}`)], true],
-  ])("%s", (_, texts, varies) => {
+  ])("form one group %s", (_, texts, varies) => {
     const names = ["debug", "edge-1", "10.0.0.1"];
     for (const order of [names, names.toReversed()])
       expect(group(each(order, texts))).toMatchObject({ groups: [{ hosts: 3, varies }], other: 0, pending: 0 });
@@ -56,7 +56,7 @@ test.each<[string, [string | null, string], [string | null, string]]>([
   ],
   ["a name inside a longer word", [batch("a: 1"), batch("a: xone")], [batch("a: 1"), batch("a: xtwo")]],
   ["the end of a very long line", ["a: 1\n", `a: ${"x ".repeat(1_500)}1\n`], ["a: 1\n", `a: ${"x ".repeat(1_500)}2\n`]],
-])("%s makes another group", (_, one, two) => {
+])("changes that differ by %s are in separate groups", (_, one, two) => {
   expect(namesOf(group(each(["one", "two"], (name) => (name === "one" ? one : two))))).toEqual([["one"], ["two"]]);
 });
 
@@ -104,7 +104,7 @@ describe("the diff", () => {
     expect(only(text("fra"), text("ams"))?.diff).toContain("+      value: ams");
   });
 
-  test("says when it is cut, and still counts every line", () => {
+  test("is marked as truncated when too long, and still counts every line", () => {
     const shown = only(null, numbered(8_000, "setting"));
     expect(shown).toMatchObject({ added: 8_000, truncated: true });
     expect(shown?.diff.length).toBeLessThanOrEqual(64 * 1024);

@@ -11,12 +11,12 @@ export type PairTexts = { before: string; after: string };
 export type ChangeGroup = ShownDiff & {
   firstConfiguration: boolean;
   hosts: number;
-  /** The diff is that of the first. */
+  /** `diff` belongs to the first of these hosts. */
   examples: NamedHost[];
   /** The changed lines differ between the hosts, in their names, UIDs or masked values. */
   varies: boolean;
 };
-/** The numbers count hosts. */
+/** `other`, `pending` and `unavailable` are numbers of hosts. */
 export type GroupedChanges = { groups: ChangeGroup[]; other: number; pending: number; unavailable: number };
 
 /** Remembers each pair's result, so that a large rollout can be compared in several steps. */
@@ -24,14 +24,14 @@ export type ChangeGrouper = {
   has: (pair: ConfigPair) => boolean;
   /** `texts` is null if the configurations cannot be read. */
   add: (pair: ConfigPair, texts: PairTexts | null) => void;
-  /** Whether it has compared a pair that is not among these. Its diffs may then be of hosts that have moved on. */
+  /** Whether the grouper has a result for a pair that is not in `pairs`. Its diffs may then be outdated. */
   isStale: (pairs: readonly ConfigPair[]) => boolean;
   summarize: (pairs: readonly ConfigPair[]) => GroupedChanges;
 };
 
 export const MAX_GROUPS = 20;
 export const MAX_EXAMPLES = 5;
-/** More are kept than shown, because the largest groups are known only at the end. */
+/** More groups are kept than shown, because the largest groups are known only at the end. */
 const MAX_KEPT_GROUPS = 100;
 
 type Change = ShownDiff & { firstConfiguration: boolean; pair: string; exactKey: string };

@@ -26,6 +26,6 @@ test.each<[string, TrustRule, string, string | null]>([
   ["https://mirror.example.com/acme/otelcol/releases/download", own, UPSTREAM_ARCHIVE_PATH, null],
   [GITLAB, own, `v{version}/downloads/${FILE}`, `${GITLAB}/v1.2.3`],
   ["https://gitlab.com/api/v4/projects/1234/packages/generic/otelcol", own, `{version}/${FILE}`, null],
-])("the release page for source %s, case %#", (sourceBaseUrl, trust, archivePath, url) => {
+])("the release notes URL is derived for the source %s (case %#)", (sourceBaseUrl, trust, archivePath, url) => {
   expect(releaseNotesUrl({ name: "otelcol", binary: "otelcol", sourceBaseUrl, archivePath, trust }, "1.2.3")).toBe(url);
 });

@@ -3,7 +3,10 @@ export type HistoryEntry = { commit: string; parents: string[]; author: string; 
 /** Parents by commit. */
 export type Graph = ReadonlyMap<string, readonly string[]>;
 
-/** `head` and its ancestors, including parents that the graph lacks. The walk ends before commits in `except`. */
+/**
+ * `head` and its ancestors, including parents that the graph lacks. Commits in `except` are neither included nor
+ * followed.
+ */
 export function reachable(graph: Graph, head: string, except?: { has(commit: string): boolean }): Set<string> {
   const isNew = (commit: string): boolean => except?.has(commit) !== true;
   const found = new Set([head].filter(isNew));
@@ -11,7 +14,7 @@ export function reachable(graph: Graph, head: string, except?: { has(commit: str
   return found;
 }
 
-/** The fetched commits that are not known yet. `hasGap`: a parent is neither known nor fetched. */
+/** The fetched commits that are not known yet. `hasGap` is true if a parent is neither known nor fetched. */
 export function newEntries(
   known: Graph,
   head: string,

@@ -4,7 +4,9 @@
  */
 import type { SettingChange, Settings } from "../rollout/plan/config-changes.ts";
 
-/** `partial`: some of the change is kept. `replaced`: none is, and the old state is not back either. */
+/**
+ * `partial`: some of the change is kept. `replaced`: none of it is kept, but the old values were not restored either.
+ */
 export type ChangeOutcome = "kept" | "partial" | "replaced" | "reverted";
 
 export const isAnyKept = (outcome: ChangeOutcome): boolean => outcome === "kept" || outcome === "partial";

@@ -16,7 +16,9 @@ export type CommitState = (typeof COMMIT_STATES)[number];
 
 const OPEN: ReadonlySet<CommitState> = new Set(["unknown", "pending", "rolling_out", "paused"]);
 
-/** A wait ends here. A later rollback, retry or commit can still change the state. */
+/**
+ * Whether a client that waits for the commit should stop. A later rollback, retry or commit can still change the state.
+ */
 export const isDone = (state: CommitState): boolean => !OPEN.has(state);
 
 export const COMMIT_CONTROLS = ["pause", "abort", "rollback"] as const;

@@ -13,12 +13,12 @@ test.each([
   [{ a: 2, list: [1] }, "partial"],
   [{ a: 3, list: [1] }, "replaced"],
   [{ a: 1, list: [1, 3] }, "reverted"],
-])("a change in %j is %s", (now, outcome) => {
+])("with the current settings %j, a commit's change counts as %s", (now, outcome) => {
   const changes = changesBetween(settings({ a: 1, list: [1] }), settings({ a: 2, list: [1, 2] }));
   expect(outcomeOfSettings(changes, settings(now))).toBe(outcome);
 });
 
-test("hosts share a comparison if they change alike, but not if lines are only reordered", () => {
+test("linePairSum changes equally for the same edit on two hosts, and detects reordered lines", () => {
   expect(sum("h1\nx\na\n") - sum("h1\nx\nb\n")).toBe(sum("h2\nx\na\n") - sum("h2\nx\nb\n"));
   expect(sum("x\na\nb\ny\n")).not.toBe(sum("x\nb\na\ny\n"));
 });

@@ -1,15 +1,18 @@
-/** What in Git defines a fleet's configuration. A fleet without hosts has no rendered result to compare instead. */
+/**
+ * The Git objects that define a fleet's configuration. They are compared directly for a fleet without hosts, which has
+ * no rendered configurations.
+ */
 import { chainOf } from "../gitops/chain.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { findObject, inventories, type Objects } from "../gitops/snapshot.ts";
 
-/** As `Kind/name`, apart from the inventory. */
+/** The fleet and its blueprints, as `Kind/name`. Inventories are not included. */
 export function inputsOf(objects: Objects, fleet: string): string[] {
   const chain = chainOf(objects, findObject(objects, "Fleet", fleet)?.spec.blueprint ?? "");
   return [`Fleet/${fleet}`, ...(chain.ok ? chain.blueprints : []).map(({ name }) => `Blueprint/${name}`)];
 }
 
-/** Whether a host of this fleet could get something else. */
+/** Whether the fleet's version, parameters or blueprints differ between two snapshots. True if either is missing. */
 export function isRedefined(before: Objects | undefined, after: Objects | undefined, name: string): boolean {
   return before === undefined || after === undefined || definitionOf(before, name) !== definitionOf(after, name);
 }
@@ -22,13 +25,13 @@ function definitionOf(snapshot: Objects, name: string): string {
   return canonicalJson([spec.version ?? null, spec.parameters, blueprints]);
 }
 
-/** Any fleet's next host may take variables from the inventory. */
+/** Whether the inventory changed. That can affect any fleet, because its next host may get variables from there. */
 export const hasNewInventory = (before: Objects | undefined, after: Objects | undefined): boolean =>
   before === undefined || after === undefined || inventoryOf(before) !== inventoryOf(after);
 
 const inventoryTexts = new WeakMap<Objects, string>();
 
-/** Remembered, because an inventory can be large and each empty fleet asks. */
+/** Cached, because an inventory can be large and this is called for every fleet without hosts. */
 function inventoryOf(snapshot: Objects): string {
   const text = inventoryTexts.get(snapshot) ?? canonicalJson(inventories(snapshot).map(({ spec }) => spec));
   inventoryTexts.set(snapshot, text);

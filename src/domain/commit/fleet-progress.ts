@@ -1,4 +1,4 @@
-/** How far a commit's change has come in one fleet, and which rollouts carry it. */
+/** The progress of a commit's change in one fleet, and which rollouts carry it. */
 import { plural } from "../plural.ts";
 import type { CommitFleet, RolloutRef } from "../api-schemas/commit.ts";
 import { heldBy, type Holds } from "../rollout/holds.ts";
@@ -14,11 +14,11 @@ export type FleetRollout = {
   holds: Holds;
   ending: Ending | null;
   isChosen: boolean;
-  /** By the rollback of an older rollout. */
+  /** True if the rollback of an older rollout also undid this one. */
   isUndone: boolean;
-  /** It was planned for the fleet's present desired state. */
+  /** True if the rollout was planned for the fleet's current desired state. */
   isCurrent: boolean;
-  /** Of the snapshots of its commit and of the last known good state before it. 0: none. */
+  /** Snapshot generations of the rollout's commit and of the last known good state before it. 0 if there is none. */
   generation: number;
   baselineGeneration: number;
   baselineCommit: string | null;
@@ -26,15 +26,17 @@ export type FleetRollout = {
 
 export const nameOf = ({ fleet, n }: Pick<FleetRollout, "fleet" | "n">): string => `${fleet}/${n}`;
 
-/** Adds the parts of the name in `rollout`. After a rename, its fleet is not the item's own. */
+/**
+ * Adds `rolloutRef`, parsed from the name in `rollout`. After a fleet is renamed, it can differ from the item's fleet.
+ */
 export function withRolloutRef<T extends { rollout: string | null }>(item: T): T & { rolloutRef: RolloutRef } {
   const [fleet, n] = item.rollout?.split("/") ?? [];
   return { ...item, rolloutRef: fleet === undefined ? null : { fleet, n: Number(n) } };
 }
 
 /**
- * The rollouts from the commit's arrival up to the first success. `rollouts` is oldest first. `isMissing`: a host lacks
- * the change, so the current rollout brings it too.
+ * The rollouts that carry a commit's change: from its snapshot generation `arrival` up to the first success. `rollouts`
+ * is oldest first. `isMissing` means that a host still lacks the change, so the current rollout carries it too.
  */
 export function carriersOf(rollouts: readonly FleetRollout[], arrival: number, isMissing: boolean): FleetRollout[] {
   const since = rollouts.slice(rollouts.findLastIndex(({ generation }) => generation < arrival) + 1);
@@ -52,11 +54,11 @@ export function carriersOf(rollouts: readonly FleetRollout[], arrival: number, i
 export type HostFacts = {
   hasChange: boolean;
   connected: boolean;
-  /** It is an ephemeral host that has left. */
+  /** True for an ephemeral host that has left. */
   hasLeft?: boolean;
-  /** Its last attempt in a rollout or catch-up that could bring the change. */
+  /** The state of the host's last attempt in a rollout or catch-up that could deliver the change. */
   attempt: "open" | "failed" | "none";
-  /** Why the planner leaves it as it is. */
+  /** The reason why the planner skips this host, or null if it does not. */
   leftCode: string | null;
 };
 
@@ -65,7 +67,7 @@ function witnessesOf(departed: readonly HostFacts[]): readonly HostFacts[] {
   return updated.length > 0 ? updated : departed;
 }
 
-/** These end without any repair of the host. */
+/** Skip reasons that are temporary and need no fix on the host, so the host does not count as failed. */
 const PASSING: ReadonlySet<string | null> = new Set([null, "awaiting_first_host", "frozen", "held"]);
 
 export function countHosts(all: readonly HostFacts[]): CommitFleet["hosts"] {
@@ -84,15 +86,15 @@ export function countHosts(all: readonly HostFacts[]): CommitFleet["hosts"] {
 
 export type FleetFacts = {
   fleet: string;
-  /** Of the change in the applied snapshot. */
+  /** Whether the applied snapshot still contains the commit's change. */
   outcome: ChangeOutcome;
   carriers: FleetRollout[];
   /** The rollout that was planned when this commit arrived, and whether it has updated all its targets. */
   own: { rollout: FleetRollout; isComplete: boolean } | undefined;
   hosts: CommitFleet["hosts"];
-  /** `queued`: the desired state waits for its rollout. */
+  /** `due`: the planner has not seen the desired state yet. `queued`: it has, but no rollout has started for it. */
   plan: "due" | "queued" | "planned";
-  /** Why a dropped version choice blocks the fleet. */
+  /** The explanation if a dropped version choice blocks the fleet, otherwise null. */
   blockedBy: string | null;
   /** The number of the fleet's next rollout. */
   nextN: number;

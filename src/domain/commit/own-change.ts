@@ -1,11 +1,11 @@
 /**
  * A commit's own change is its difference from the branch before it, however many commits one poll picked up. This
- * decides which parent that is, and says why if it cannot be known.
+ * module picks the parent to compare with, or explains why it cannot.
  */
 import { shortId } from "./commit-state.ts";
 
 type Arrived = { appliedAs: string | null };
-/** With a doubt, the comparison may include the changes of other commits. */
+/** `doubt` explains why no parent could be picked. The comparison may then include the changes of other commits. */
 export type Mainline<T> = { parent: T; doubt: null } | { parent?: undefined; doubt: string };
 
 /** Git's default subjects for merging the server's branch into a local one, which makes the branch the second parent. */
@@ -17,7 +17,7 @@ export const DOUBTS = {
   invalid: (parent: string): string => `its parent ${shortId(parent)} is invalid`,
 };
 
-/** `parents`: undefined for one that the server does not know. */
+/** An entry of `parents` is undefined if the server does not know that commit. */
 export function mainlineOf<T extends Arrived>(
   commit: Arrived & { subject: string },
   parents: readonly (T | undefined)[],
@@ -34,7 +34,7 @@ export const doubtText = (doubt: string): string =>
 
 const NAMED = 5;
 
-/** Empty if there are none. */
+/** A sentence that lists the commits applied together with this one. Empty if there are none. */
 export function companionsText(commits: readonly string[]): string {
   if (commits.length === 0) return "";
   const more = commits.length > NAMED ? ` and ${commits.length - NAMED} more` : "";

@@ -11,7 +11,10 @@ export type Step =
   | { action: CommitControl; rollout: Carrier; message: string }
   | { action: "hold" | "none" | "refused"; rollout: Carrier | undefined; message: string };
 
-/** `rollouts`: those since the commit arrived, oldest first. One that succeeded without hosts has brought the change nowhere. */
+/**
+ * The rollouts that carry the change in a fleet without hosts. `rollouts` are those since the commit arrived, oldest
+ * first. A successful one counts only if `isProven`, because it may have updated no host.
+ */
 export function carriersWithoutHosts(
   rollouts: readonly (Carrier & { isCurrent: boolean })[],
   isProven: boolean,
@@ -34,7 +37,10 @@ export function planStop(control: CommitControl, facts: StopFacts, refusals: Rea
   return { action: control, rollout: open, message: "stops new offers" };
 }
 
-/** For a fleet that another commit may have changed. A pause is easy to undo, so it goes ahead. */
+/**
+ * Refuses an abort or rollback in a fleet that another commit may have changed. A pause is allowed, because it is easy
+ * to undo.
+ */
 export function planInDoubt(step: Step): Step {
   if (step.action !== "abort" && step.action !== "rollback") return step;
   const command = `myrctl ${step.action} ${nameOf(step.rollout)} --reason TEXT`;
@@ -58,7 +64,7 @@ function planRollback(
   const named = rollout ?? carriers.at(-1);
   const message = (named && refusals.get(named)) ?? "no rollout brought the change; revert it in Git";
   if (rollout?.ending !== "rollback" && hosts.updated > 0) return { action: "refused", rollout: named, message };
-  // The refusal says how to undo the later changes too.
+  // The refusal's message explains how to undo the later changes too.
   if (rollout?.ending !== "rollback")
     return succeeded && outcome === "replaced" ? { action: "none", rollout, message } : undefined;
   const isResumed = carriers.some(

@@ -6,6 +6,6 @@ test.each([
   ["former-name/3", { fleet: "former-name", n: 3 }],
   ["edge/0", { fleet: "edge", n: 0 }],
   [null, null],
-])("the rollout %s of the fleet edge is %j", (rollout, rolloutRef) => {
+])("the rollout name %s is parsed as %j, whatever the fleet's current name", (rollout, rolloutRef) => {
   expect(withRolloutRef({ fleet: "edge", rollout })).toEqual({ fleet: "edge", rollout, rolloutRef });
 });

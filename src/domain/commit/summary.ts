@@ -8,7 +8,7 @@ import { shortId, type CommitState } from "./commit-state.ts";
 
 export type Summary = { state: CommitState; message: string };
 
-/** The first state that any fleet has is the commit's. */
+/** The commit's state is the first one in this list that any of its fleets has. */
 const PRECEDENCE = [
   ["stopped", "Stopped"],
   ["reverted", "Reverted"],
@@ -20,7 +20,7 @@ const PRECEDENCE = [
   ["rolled_out", "Rolled out"],
 ] as const;
 
-/** `hostless`: the number of fleets that it changes while they have no hosts. */
+/** `hostless` is the number of fleets without hosts that the commit changes. */
 export function summarize(fleets: readonly CommitFleet[], hostless = 0): Summary {
   const later = hostless === 0 ? "" : ` In ${plural(hostless, "fleet")} without hosts, no host has tried it yet.`;
   for (const [state, text] of PRECEDENCE) {
@@ -42,7 +42,10 @@ export const summarizeInvalid = (error: string, appliedAs: string | null): Summa
   message: `Invalid${appliedAs === null ? "" : `, but its successor ${shortId(appliedAs)} was applied`}: ${error}`,
 });
 
-/** `applied`: the number of fleets that do get a change of the commit. Their teams may not read another team's cause. */
+/**
+ * `applied` is the number of fleets that still get a change from the commit. If there are any, the cause is omitted,
+ * because their teams may not be allowed to read it.
+ */
 export function summarizeWithheld(withheld: readonly Withheld[], applied: number): Summary {
   const owners = listText(withheld.map(({ team }) => ownerText(team)));
   const general = `its changes for ${owners} were withheld for a violation. The owner sees why with: myrctl gitops issues`;
@@ -69,7 +72,7 @@ export function withheldFleets(applied: readonly CommitFleet[], withheld: readon
 
 type Sync = { errorCode: string | null; rejectedCommit: string | null };
 
-/** `onBranch` undefined: the server has never seen the commit. */
+/** `onBranch` is undefined if the server has never seen the commit. */
 export function summarizeUnapplied(onBranch: boolean | undefined, { errorCode, rejectedCommit }: Sync): Summary {
   const failed = errorCode === "sync_failed" ? " The last sync with Git failed." : "";
   if (onBranch === undefined)

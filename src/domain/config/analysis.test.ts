@@ -37,7 +37,7 @@ test.each<[object, string]>([
   [{ headers: { Authorization: "hunter2" } }, "error 1.headers"],
   [{ headers: { "X-Scope-OrgID": "hunter2\r\nHost: a" } }, "error 1.headers"],
   [{ timeout: "5m" }, "error 1.timeout"],
-])("%j is reported as %s", (change, expected) => {
+])("a provider with %j is reported as %s", (change, expected) => {
   const result = parse({ ...MIMIR, name: "first" }, { ...MIMIR, ...change });
   const issues = result.ok ? result.warnings : result.issues;
   expect(issues.map(({ severity, path }) => `${severity} ${path.replace("analysis.providers.", "")}`)).toEqual([

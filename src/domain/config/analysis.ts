@@ -5,7 +5,7 @@ import type { Secret } from "./secret.ts";
 import { durationMs } from "./units.ts";
 
 const text = z.string().min(1, "must not be empty");
-/** A wave is not watched while it waits for a response. */
+/** Kept short, because a wave is not monitored while it waits for a query's response. */
 const MAX_TIMEOUT_MS = 60_000;
 
 export const analysisProviders = z

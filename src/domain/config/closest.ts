@@ -1,7 +1,7 @@
 /** "Did you mean": the known name that a mistyped one most likely stands for. */
 import { editDistance } from "../edit-distance.ts";
 
-/** The nearest of `known` within two edits (one for names up to four characters), or nothing. */
+/** The nearest of `known` within two edits (one for names up to four characters), or undefined. */
 export function closest(name: string, known: readonly string[]): string | undefined {
   const most = name.length <= 4 ? 1 : 2;
   let best: { name: string; edits: number } | undefined;

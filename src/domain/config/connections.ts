@@ -1,9 +1,9 @@
-/** Rules over the sections `temporal` and `telemetry`. */
+/** Validation rules for the `temporal` and `telemetry` sections. */
 import type { ServerFile } from "./server-schema.ts";
 
 type Report = (path: string[], message: string) => void;
 
-/** Reports credentials that would travel in clear, and TLS settings that would have no effect. */
+/** Reports credentials that would be sent unencrypted, and TLS settings that would have no effect. */
 export function checkTemporal({ temporal }: ServerFile, report: Report): void {
   const withoutTls = (key: keyof typeof temporal): boolean => !temporal.tls && temporal[key] !== undefined;
   for (const key of (["apiKeyFile", "apiKeyEnv"] as const).filter(withoutTls))
@@ -14,7 +14,7 @@ export function checkTemporal({ temporal }: ServerFile, report: Report): void {
     report(["temporal"], "a client certificate needs both certFile and keyFile");
 }
 
-/** Reports an endpoint that is no plain base URL, and a port that the API and the worker would both take. */
+/** Reports an OTLP endpoint that is not a plain base URL, and a port conflict between the API and the worker. */
 export function checkTelemetry({ telemetry, server }: ServerFile, report: Report): void {
   const { otlpEndpoint, metricsListen, workerMetricsListen } = telemetry;
   if (otlpEndpoint !== undefined && !isBaseUrl(URL.parse(otlpEndpoint)))

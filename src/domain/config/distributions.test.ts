@@ -67,7 +67,7 @@ it.each([
   ["{version}+{version}.{arch}.tar.gz", "1.2.3+1.2.4.386.tar.gz", undefined],
   ["c_{version}_{arch}.tar.gz", "c_1.2.3_x86_64.tar.gz", undefined],
   ["c_{version}_{arch}.tar.gz", "c_1.2.3_amd64_tar.gz", undefined],
-])("with %s, an uploaded %s is %s", (archivePath, name, expected) => {
+])("with the archivePath %s, the uploaded file %s is parsed as %s", (archivePath, name, expected) => {
   const ref = parseSourceName(name, "acme", archivePath);
   expect(ref && `${ref.version} ${ref.os} ${ref.arch}`).toBe(expected);
 });

@@ -13,7 +13,7 @@ type Gitops = ServerFile["gitops"] & { url: string };
 type CredentialKeys = Pick<Gitops["commitStatus"], "tokenFile" | "tokenEnv" | "githubApp">;
 type Report = (key: string, message: string) => undefined;
 type Resolved = {
-  /** For fetching. */
+  /** The GitHub App that is used to fetch the repository. */
   githubApp?: GitHubApp | undefined;
   commitStatus?: CommitStatusSettings | undefined;
   problems: { path: string[]; message: string; severity: "error" | "warning" }[];
@@ -37,7 +37,7 @@ export function resolveGitHost({ mode, gitops }: Pick<ServerFile, "mode" | "gito
   if (api === undefined) return { problems };
   if (mode === "production" && api.url.startsWith("http:"))
     report("apiUrl", `${api.url} is not encrypted, which requires mode: development`);
-  // A credential stays with its host, also when the server reads a mirror.
+  // If the server fetches from a mirror, the mirror's credential must not be sent to the Git host's API.
   const isMirror = gitops.web?.url !== undefined && !isSameGitHost(url, gitops.web.url);
   const forFetch = credentialOf(credentials, "credentials", api, report);
   const githubApp = forFetch && "githubApp" in forFetch ? forFetch.githubApp : undefined;
@@ -82,7 +82,7 @@ function credentialOf(
 
 function apiOf({ url: remote, web, apiUrl }: Gitops, report: Report): GitHostApi | undefined {
   const { repository: found, problem } = resolveGitLinks(remote, web);
-  if (problem !== undefined) return undefined; // reported with the links
+  if (problem !== undefined) return undefined; // `checkGit` reports this problem
   const kind = found?.kind;
   if (found === undefined || (kind !== "github" && kind !== "gitlab" && kind !== "gitea"))
     return report("web.kind", "must be github, gitlab or gitea for commit statuses, and github for a GitHub App");

@@ -30,7 +30,7 @@ test.each<[string, Keys, string | undefined]>([
   ["https://github.com/acme", undefined, undefined],
   ["/srv/github.com:acme/fleet.git", undefined, undefined],
   ["file:///srv/fleet.git", undefined, undefined],
-])("commits of %s with %j are at %s", (remote, web, commit) => {
+])("the remote %s with gitops.web %j has the commit link %s", (remote, web, commit) => {
   const { links, problem } = resolveGitLinks(remote, web);
   expect([links?.commit, problem]).toEqual([commit, undefined]);
 });
@@ -41,7 +41,7 @@ test.each<[string, Keys, string]>([
   ["git@codeberg.org:a/b", undefined, "https://codeberg.org/a/b/src/commit/{commit}/{path}#L{line}"],
   ["git@bitbucket.org:a/b", undefined, "https://bitbucket.org/a/b/src/{commit}/{path}#lines-{line}"],
   ["https://git.test/scm/a/b", DATA_CENTER, "https://git.test/projects/A/repos/b/browse/{path}?at={commit}#{line}"],
-])("lines of %s with %j are at %s", (remote, web, url) => {
+])("the remote %s with gitops.web %j has the line link %s", (remote, web, url) => {
   const { links } = resolveGitLinks(remote, web);
   expect(`${links?.file}${links?.line}`).toBe(url);
 });
@@ -54,7 +54,7 @@ test.each<[string, Keys, string]>([
   ["/srv/fleet.git", { kind: "gitea", url: "javascript:alert(1)" }, "url"],
   ["/srv/fleet.git", { kind: "gitea", url: "https://token@git.test/a/b" }, "url"],
   ["/srv/fleet.git", { kind: "gitea", url: "git.test/a/b" }, "url"],
-])("%s with %j is refused at %s", (remote, web, key) => {
+])("the remote %s with gitops.web %j is rejected at the key %s", (remote, web, key) => {
   const { links, problem } = resolveGitLinks(remote, web);
   expect([links, problem?.[0]]).toEqual([undefined, key]);
 });

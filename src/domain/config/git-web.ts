@@ -20,7 +20,7 @@ const TEMPLATES: Record<Kind, GitLinks> = {
   "bitbucket-data-center": { commit: "/commits/{commit}", file: "/browse/{path}?at={commit}", line: "#{line}" },
 };
 
-/** Public services. The second name of each serves SSH on port 443. */
+/** Public services. A second name is the service's host for SSH on port 443. */
 const SERVICES: readonly { kind: Kind; names: readonly [string, ...string[]] }[] = [
   { kind: "github", names: ["github.com", "ssh.github.com"] },
   { kind: "gitlab", names: ["gitlab.com", "altssh.gitlab.com"] },

@@ -96,6 +96,6 @@ test.each([
     "error notifications.0.to.0: must be one e-mail address, for example ops@example.com",
   ],
   [HOOK.replace("secretFile", "secret"), "error notifications.0.secret: unknown key"],
-])("%s", (targets, expected) => {
+])("the mistake is reported for the receiver %s", (targets, expected) => {
   expect(messages(targets)).toContain(expected);
 });

@@ -5,7 +5,7 @@ import { closest } from "./closest.ts";
 import type { Secret } from "./secret.ts";
 
 const text = z.string().min(1, "must not be empty");
-/** Neither a line break nor an angle bracket gets into a header. */
+/** Excludes line breaks and angle brackets, to prevent mail header injection. */
 const ADDRESS = /^[^\s<>"',;:()]{1,64}@[^\s<>"',;:()@]{1,255}$/;
 const address = z.string().regex(ADDRESS, "must be one e-mail address, for example ops@example.com");
 const event = z.string().superRefine((name, context) => {
@@ -45,7 +45,7 @@ type Written = z.output<typeof notificationTargets>[number];
 
 export type NotifyTarget = {
   name: string;
-  /** Which kinds it gets. */
+  /** The kinds of notification that this receiver gets. */
   events: readonly NotificationKind[];
 } & (
   | { type: "webhook"; url: Secret; secret: Secret }

@@ -4,13 +4,16 @@ import { clientAuthMethodOf, validateOidc } from "./oidc.ts";
 test.each([
   [false, []],
   [true, [{ path: ["auth", "oidc", "requiredForTwoPerson"], severity: "error" }]],
-])("requiredForTwoPerson: %s without an identity provider", (requiredForTwoPerson, issues) => {
-  const roles = { viewer: [], operator: [], admin: [] };
-  const oidc = { scopes: ["openid"], nameClaim: "email", roleClaim: "groups", roles, requiredForTwoPerson };
-  expect(validateOidc({ mode: "production", auth: { apiTokens: true, loginLinks: false, oidc } })).toMatchObject(
-    issues,
-  );
-});
+])(
+  "without an identity provider, requiredForTwoPerson is an error only if true (given: %s)",
+  (requiredForTwoPerson, issues) => {
+    const roles = { viewer: [], operator: [], admin: [] };
+    const oidc = { scopes: ["openid"], nameClaim: "email", roleClaim: "groups", roles, requiredForTwoPerson };
+    expect(validateOidc({ mode: "production", auth: { apiTokens: true, loginLinks: false, oidc } })).toMatchObject(
+      issues,
+    );
+  },
+);
 
 const [BASIC, POST] = ["client_secret_basic", "client_secret_post"] as const;
 test.each([
@@ -20,6 +23,9 @@ test.each([
   ["https://id.example.com", POST, [POST, BASIC], POST],
   ["https://accounts.google.com", undefined, [POST, BASIC], POST],
   ["https://accounts.google.com", BASIC, [POST, BASIC], BASIC],
-])("%s with the setting %s and the methods %j gets %s", (issuer, clientAuthMethod, supported, method) => {
-  expect(clientAuthMethodOf({ issuer, clientAuthMethod }, supported)).toBe(method);
-});
+])(
+  "the issuer %s with clientAuthMethod %s and the supported methods %j uses %s",
+  (issuer, clientAuthMethod, supported, method) => {
+    expect(clientAuthMethodOf({ issuer, clientAuthMethod }, supported)).toBe(method);
+  },
+);

@@ -5,7 +5,7 @@ import type { Secret } from "./secret.ts";
 import type { ServerFile } from "./server-schema.ts";
 import type { ConfigIssue } from "./strict-yaml.ts";
 
-/** Complete and checked. Without `clientSecret` the client is a public one: PKCE alone proves who began a sign-in. */
+/** Validated OIDC settings. Without `clientSecret`, the server is a public client and relies on PKCE alone. */
 export type OidcSettings = SignInRules & {
   issuer: string;
   clientId: string;
@@ -52,7 +52,7 @@ export function validateOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">):
   return judged;
 }
 
-/** Undefined: people sign in with API tokens. */
+/** Returns undefined if OIDC is not configured. Users then sign in with API tokens. */
 export function oidcOf(it: Section): OidcSettings | undefined {
   const { issuer, clientId, clientSecretFile, clientSecretEnv, ...rules } = it;
   if (issuer === undefined || clientId === undefined) return undefined;
@@ -65,7 +65,10 @@ export function oidcOf(it: Section): OidcSettings | undefined {
   return { ...rules, issuer, clientId, ...(secret !== undefined && { clientSecret: secret }) };
 }
 
-/** How the client secret is sent. `supported`: from the provider's metadata; without it, the standard says Basic. */
+/**
+ * How the client secret is sent. `supported` comes from the provider's metadata. If it is absent, the standard's
+ * default is Basic.
+ */
 export function clientAuthMethodOf(
   { issuer, clientAuthMethod }: Pick<OidcSettings, "issuer" | "clientAuthMethod">,
   supported: readonly string[] | undefined,

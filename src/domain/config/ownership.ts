@@ -32,7 +32,7 @@ const team = z.strictObject({
   folders: z.array(folder).min(1, "must name at least one folder"),
   fleets: fleetPatterns,
   destinations: z.array(destination).max(200).optional(),
-  // The other two rules are about what lies between teams.
+  // The `folders` and `hosts` rules protect other teams, so they cannot be relaxed for a single team.
   warnOnly: z.array(z.enum(RULES).exclude(["folders", "hosts"])).default([]),
 });
 

@@ -47,6 +47,6 @@ it.each([
     { releasesFeedUrl: "http://git.example.com/", distributions: [{ name: "acme", releasesTokenEnv: "T" }] },
     "distributions.0.releasesTokenEnv",
   ],
-])("refuses %j", (artifacts, key) => {
+])("the artifacts settings %j are rejected", (artifacts, key) => {
   expect(read(artifacts)).toMatchObject({ ok: false, issues: [{ path: `artifacts.${key}` }] });
 });

@@ -9,7 +9,9 @@ export const releaseIndexKeys = { releasesFeedUrl: text, releasesTokenFile: text
 type Keys = z.output<z.ZodObject<typeof releaseIndexKeys>>;
 type Finding = [key: keyof Keys, message: string];
 
-/** `inherited` is where the list is without `releasesFeedUrl`: a feed's URL, or else the source's. */
+/**
+ * `inherited` locates the release list if `it` has no `releasesFeedUrl`: by its feed URL, or else by its source URL.
+ */
 export function releaseIndexFindings(
   it: Keys,
   inherited: { releasesFeedUrl?: string | undefined; sourceBaseUrl: string },

@@ -5,7 +5,7 @@ test.each([
   ["one\n", ["one"]],
   ["one\r\naccept: two\r\n  accept:three\r\n", ["one", "two", "three"]],
   ["a wrapped\nkey\naccept: two", ["a wrapped\nkey", "two"]],
-])("%j holds %j", (text, values) => {
+])("a secret file with the text %j has the values %j", (text, values) => {
   expect(secretValues(text, "file")).toEqual(values);
 });
 

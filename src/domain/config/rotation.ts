@@ -1,11 +1,11 @@
 /**
- * Secrets that change while programs run. Their file holds the value in use, then one `accept: VALUE` line for each other
- * value that is still, or already, valid. Both are in one file so that one write changes them together.
+ * Secrets that change while programs run. A secret's file contains the value in use, then one `accept: VALUE` line for
+ * each other value that is still, or already, valid. Both are in one file so that one write changes them together.
  */
 import { failure, isFailure } from "../errors.ts";
 import { headerProblem } from "../text/secret-text.ts";
 
-/** The first is sent or signs; all are accepted. */
+/** The first value is used for sending and signing. All values are accepted. */
 export type SecretValues = readonly [string, ...string[]];
 /** A fixed value, or a function that returns the present one. */
 export type Current<T> = T | (() => T);
@@ -23,10 +23,15 @@ export function keyInUse(keys: Keys): Uint8Array {
   return key;
 }
 
-/** How often programs read such a file. Polling also sees a mounted Kubernetes secret change, which a watch misses. */
+/**
+ * How often a secret file is reread. Polling detects updates to a mounted Kubernetes Secret, which a file watch misses.
+ */
 export const REREAD_MS = 1_000;
 
-/** Splits a secret's text. Fails with `config_invalid`, naming `where` and never a value, when one is empty. */
+/**
+ * Splits a secret's text into its values. If one is empty, fails with `config_invalid`, which names `where` but no
+ * value.
+ */
 export function secretValues(text: string, where: string): SecretValues {
   const [first = "", ...others] = text.split(/^[ \t]*accept:/m).map((value) => value.trim());
   if (first === "" || others.includes("")) throw malformed(where);
@@ -48,14 +53,14 @@ const malformed = (where: string): Error =>
   });
 
 export type RotatingSecret = {
-  /** The same array until the values change. */
+  /** Returns the same array instance until the values change. */
   values: () => SecretValues;
-  /** Reads again. A text that cannot be used is reported once and changes nothing. */
+  /** Rereads the secret. Invalid content is reported once, and the previous values stay in use. */
   reread: () => Promise<void>;
 };
 type Report = (level: "info" | "warn", fields: object, message: string) => void;
 
-/** Reads the secret for the first time, and fails as `read` does. */
+/** Reads the secret once. Unlike a later `reread`, this first read throws on failure. */
 export async function openRotatingSecret(
   source: string,
   read: () => Promise<SecretValues>,
@@ -67,7 +72,8 @@ export async function openRotatingSecret(
   const readAgain = async (): Promise<void> => {
     try {
       const next = await read();
-      // Most likely a forgotten "accept:", which would otherwise lock out both the old and the new value.
+      // A new multi-line value is most likely a forgotten "accept:". Using it would lock out both the old and the new
+      // secret.
       if (next.some((value) => value.includes("\n") && !values.includes(value))) throw malformed(source);
       if (problem === undefined && JSON.stringify(next) === JSON.stringify(values)) return;
       [values, problem] = [next, undefined];

@@ -36,7 +36,7 @@ async function rawText(secret: Secret, source: SecretSource): Promise<string> {
   }
 }
 
-/** For `check-config` and logs: says where the secret is, never what it is. */
+/** Describes a secret's location for `check-config` and logs, without its value. */
 export function describeSecret(secret: Secret): string {
   if (secret.kind === "file") return `file ${secret.path}`;
   return secret.kind === "env" ? `environment variable ${secret.name}` : "inline (redacted)";

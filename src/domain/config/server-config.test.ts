@@ -16,7 +16,7 @@ depots: { controlTokenFile: /etc/myriarch/control, readTokenFile: /etc/myriarch/
 database: { urlFile: /etc/myriarch/database }
 `;
 const OIDC = { issuer: "https://id.example.com", clientId: "myriarch", roles: { viewer: ["staff"] } };
-/** The good file with some keys changed; undefined removes one. */
+/** `GOOD` with the given keys changed. An undefined value removes the key. */
 function withKeys(changes: Record<string, unknown>): string {
   const data = parse(GOOD) as Record<string, Record<string, unknown>>;
   for (const [path, value] of Object.entries(changes)) {
@@ -49,7 +49,7 @@ it.each([
   [{ "telemetry.otlpEndpoint": "https://user:word@collector" }, "telemetry.otlpEndpoint: must be an http"],
   [{ "telemetry.workerMetricsListen": "0.0.0.0:9464" }, "the API process already listens on port 9464"],
   [{ "depots.bandwidth": "1KiB" }, "depots.bandwidth: must be at least 1MiB"],
-])("%j is refused", (keys, message) => {
+])("a server configuration with %j is rejected", (keys, message) => {
   expect(read(withKeys(keys)).ok).toBe(false);
   expect(issuesOf(withKeys(keys))).toEqual([expect.stringContaining(message)]);
 });
@@ -182,7 +182,7 @@ describe("the server's configuration", () => {
     expect([settings.server.publicUrl, settings.artifacts.agentBaseUrls]).toEqual([base, [base]]);
   });
 
-  it("has sign-in by OIDC only with an issuer, with the usual claims and scopes", () => {
+  it("enables OIDC only if an issuer is set, and has default claims and scopes", () => {
     expect(settingsOf(GOOD).auth).toEqual({ apiTokens: true });
     expect(settingsOf(withKeys({ "auth.oidc": { ...OIDC, clientSecretFile: "/s" } })).auth.oidc).toEqual({
       issuer: "https://id.example.com",
@@ -230,11 +230,11 @@ describe("the server's configuration", () => {
     ["x".repeat(5 * 1024 ** 2), /larger than/],
     ["gitops: { __proto__: { a: 1 } }\n", /gitops\.__proto__: unknown key/],
     ["a: &a { b: 1 }\nserver: { <<: *a }\n", /<<: unknown key/],
-  ])("refuses a file that is no plain mapping: %.20s", (text, says) => {
+  ])("rejects a file that is not a plain mapping: %.20s", (text, says) => {
     expect(issuesOf(text).join("\n")).toMatch(says);
   });
 
-  it("development allows plain http and any base URL, and nothing else [U103]", () => {
+  it("in development mode allows plain http and any base URL, but relaxes no other check [U103]", () => {
     const text = withKeys({
       mode: "development",
       "server.publicUrl": "http://127.0.0.1:8080",
@@ -244,7 +244,7 @@ describe("the server's configuration", () => {
     expect(issuesOf(text)).toEqual([]);
     expect(issuesOf(withKeys({ mode: "development", "gitops.branch": "-x" }))).not.toEqual([]);
   });
-  it("plain http for agents in production needs the switch and is warned of [U103]", () => {
+  it("in production allows plain http for agents with allowInsecureAgentBaseUrls, and warns about it [U103]", () => {
     const text = withKeys({
       "artifacts.agentBaseUrls": ["http://fleet.internal"],
       "artifacts.allowInsecureAgentBaseUrls": true,
@@ -255,7 +255,7 @@ describe("the server's configuration", () => {
 });
 
 describe("the environment", () => {
-  it("overrides keys by their names, and by the usual names of database and Temporal", () => {
+  it("overrides keys through MYRIARCH_ variables and the standard database and Temporal variables", () => {
     const settings = settingsOf(withKeys({ database: undefined }), {
       MYRIARCH_SERVER_PUBLIC_URL: "https://other.example.com",
       MYRIARCH_ARTIFACTS_MIN_COPIES: "2",
@@ -273,7 +273,7 @@ describe("the environment", () => {
       temporal: { address: "temporal:7233", namespace: "prod" },
     });
   });
-  it("wins over the other spelling of the same key in the file", () => {
+  it("overrides database.urlFile with DATABASE_URL", () => {
     const settings = settingsOf(withKeys({ database: { urlFile: "/etc/myriarch/database" } }), {
       DATABASE_URL: "postgres://u:planted@db/x",
     });
@@ -327,7 +327,7 @@ describe("secrets", () => {
     [{ kind: "env", name: "NONE" }, /NONE is not set/],
     [{ kind: "file", path: "/none" }, /\/none cannot be read/],
     [{ kind: "file", path: "/empty" }, /\/empty is empty/],
-  ] as const)("that cannot be read say where they should be: %j", async (secret, says) => {
+  ] as const)("that cannot be read fail with their location: %j", async (secret, says) => {
     const readFile = async (path: string) => {
       if (path === "/empty") return "\n";
       throw new Error("ENOENT");
@@ -352,12 +352,12 @@ describe("secrets", () => {
       ["both env and file", { ...entry, file: "/x" }, "exactly one of env, file"],
       ["neither", { urlPrefixes: entry.urlPrefixes }, "exactly one of env, file"],
       ["no prefix", { env: "A", urlPrefixes: [] }, "urlPrefixes"],
-      ["a prefix that is no URL", { env: "A", urlPrefixes: ["awx.example.com"] }, "http or https URL"],
+      ["a prefix that is not a URL", { env: "A", urlPrefixes: ["awx.example.com"] }, "http or https URL"],
       ["a prefix with a query", { env: "A", urlPrefixes: ["https://a/?x"] }, "query or fragment"],
       ["a prefix with credentials", { env: "A", urlPrefixes: ["https://u:p@a/"] }, "credentials"],
-      ["a prefix that climbs", { env: "A", urlPrefixes: ["https://a/x/../y"] }, "path"],
+      ["a prefix with path traversal", { env: "A", urlPrefixes: ["https://a/x/../y"] }, "path"],
       ["plain http", { env: "A", urlPrefixes: ["http://a/"] }, "warning: executors.secrets.0.urlPrefixes.0"],
-    ])("%s is named with its place", (_, wrong, message) => {
+    ])("reports an entry with %s, with its line and column", (_, wrong, message) => {
       const [issue = ""] = issuesOf(secrets(wrong));
       expect(issue).toContain(message);
       expect(issue).toMatch(/^myriarchd\.yaml:\d+:\d+: /);

@@ -25,13 +25,16 @@ import { indexKeysOf, releaseIndexFindings } from "./release-index.ts";
 import { serverSchema, type Address, type ServerFile } from "./server-schema.ts";
 import { overridablePaths, readStrictYaml, type ConfigIssue, type Locate, type Overrides } from "./strict-yaml.ts";
 
-/** Complete and checked. Times in milliseconds, sizes in bytes; secrets are references, read by `readSecret`. */
+/**
+ * The validated settings, with defaults applied. Times are in milliseconds and sizes in bytes; secrets are references,
+ * read by `readSecret`.
+ */
 export type ServerSettings = {
   mode: "production" | "development";
   server: {
     listen: Address;
     publicUrl: string;
-    /** Paths of PEM files; absent: TLS ends in front of the server. */
+    /** Paths of PEM files. Absent if the server does not terminate TLS itself. */
     tls?: { certFile: string; keyFile: string; clientCaFile?: string };
     trustedProxies: string[];
   };
@@ -47,19 +50,19 @@ export type ServerSettings = {
     maxFiles: number;
     maxYamlBytes: number;
     validationTimeoutMs: number;
-    /** Where the bare clone lies; absent: a folder beside `artifacts.stagingDir`. */
+    /** The bare clone's folder. Defaults to a folder next to `artifacts.stagingDir`. */
     cloneDir?: string;
     credentials?: { token?: Secret; githubApp?: GitHubApp; sshKeyFile?: string; knownHostsFile?: string };
-    /** Absent: the web address of the Git host is unknown. */
+    /** Absent if the web address of the Git host is unknown. */
     links?: GitLinks;
-    /** Absent: no statuses are posted. */
+    /** Absent if commit statuses are disabled. */
     commitStatus?: CommitStatusSettings;
   };
-  /** Absent: every file may affect every host. */
+  /** Absent if no teams are configured. Any file can then affect any host. */
   ownership?: Ownership;
   artifacts: {
     sourceBaseUrl: string;
-    /** API, feed or listing that is asked for new releases; absent: the source's own listing. */
+    /** The API, feed or listing that is polled for new releases. Defaults to the source's own listing. */
     releasesFeedUrl?: string;
     releasesToken?: Secret;
     /** 0 disables the check for new releases. */
@@ -67,16 +70,18 @@ export type ServerSettings = {
     trustedRootFile: string;
     certificateIdentityRegexp: string;
     certificateOidcIssuer: string;
-    /** The declared ones. Use `resolveDistribution` to get the settings of any distribution. */
+    /**
+     * Only the distributions that the file declares. Use `resolveDistribution` to get the settings of any distribution.
+     */
     distributions: Distribution[];
-    /** 0: no age limit. */
+    /** 0 means that download tokens never expire. */
     downloadTokenTtlMs: number;
     agentBaseUrls: string[];
     minCopies: number;
-    /** How long a release stays after nothing needs it any more. */
+    /** How long an unused release is kept. */
     keepForMs: number;
     maxConcurrentDownloads: number;
-    /** 0: no cache. */
+    /** 0 disables the cache. */
     downloadCacheBytes: number;
     stagingDir: string;
     /** How long a stopping worker waits for its staged archives to be replicated. */
@@ -88,10 +93,10 @@ export type ServerSettings = {
   analysis: { providers: AnalysisProvider[] };
   /** Where notifications are sent. */
   notifications: NotifyTarget[];
-  /** `oidc` absent: people sign in with API tokens. */
+  /** Without `oidc`, users sign in with API tokens. */
   auth: { apiTokens: boolean; loginLinks?: true; oidc?: OidcSettings };
   depots: { controlToken: Secret; readToken: Secret; bytesPerSecond?: number; nodes: DeclaredDepot[] };
-  /** `keepHistoryForMs` absent: history is kept forever. */
+  /** Without `keepHistoryForMs`, history is kept forever. */
   database: { url: Secret; keepHistoryForMs?: number };
   temporal: {
     address: string;
@@ -114,7 +119,7 @@ export type ServerConfigResult =
   | { ok: false; issues: ConfigIssue[] };
 
 type Env = Readonly<Record<string, string | undefined>>;
-/** Variables that begin like an override and mean something else. */
+/** Variables that look like overrides but have another purpose, so they cause no warning. */
 const OTHER_VARIABLES = new Set(["MYRIARCH_TEMPORAL_BIN", "MYRIARCH_TEMPORAL_TEST_BIN", "MYRIARCH_SERVER"]);
 const ALIASES = {
   DATABASE_URL: "database.url",
@@ -122,7 +127,9 @@ const ALIASES = {
   TEMPORAL_NAMESPACE: "temporal.namespace",
 } as const;
 
-/** Parses and checks the whole file. `issues` holds errors and warnings; `file` only names it. */
+/**
+ * Parses and validates the configuration. `issues` includes both errors and warnings. `file` is used only in messages.
+ */
 export function parseServerConfig(text: string, file: string, env: Env): ServerConfigResult {
   const { overrides, issues: strange } = overridesFrom(env);
   const read = readStrictYaml(serverSchema, text, file, overrides);
@@ -164,7 +171,7 @@ export const variableOf = (path: string): string =>
     .replaceAll(/([a-z])([A-Z])/g, "$1_$2")
     .toUpperCase()}`;
 
-/** Durations that would make a loop spin or everything time out at once. */
+/** Durations that must not be 0, which would make a loop spin or everything time out at once. */
 const POSITIVE = [
   ["gitops", "pollInterval"],
   ["gitops", "timeout"],
@@ -202,7 +209,7 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
     if ((it[name] as Record<string, unknown>)[key] === 0) report([name, key], "must be greater than 0");
   if (it.agents.offlineAfter <= it.agents.heartbeatInterval)
     report(["agents", "offlineAfter"], "must be longer than agents.heartbeatInterval");
-  // Artifact retention reads from old offers when a release was last used.
+  // Artifact retention needs old offers to determine when a release was last used.
   if ((it.database.keepHistoryFor ?? Infinity) < Math.max(it.artifacts.keepFor, 86_400_000))
     report(
       ["database", "keepHistoryFor"],
@@ -285,7 +292,7 @@ function checkSecrets(it: ServerFile, report: Report, overrides: Overrides): voi
   const { url, urlFile } = it.database;
   const isOverridden = overrides.has("database.url");
   if (url === undefined && urlFile === undefined) report(["database"], "requires url, urlFile, or DATABASE_URL");
-  // The environment wins over the file, also over the other spelling of the same key.
+  // A URL from the environment overrides both `url` and `urlFile` in the file.
   if (url !== undefined && urlFile !== undefined && !isOverridden)
     report(["database", "url"], "set only one of url, urlFile");
   const parsed = url === undefined ? undefined : readUrl(url, ["postgres:", "postgresql:"]);
@@ -302,7 +309,10 @@ const readUrl = (value: string, protocols: string[]): URL | undefined => {
   const url = URL.parse(value);
   return url !== null && protocols.includes(url.protocol) ? url : undefined;
 };
-/** A checked URL as a base for paths. The parser accepts text that breaks concatenation: `https://a.test/?`, `/./`, spaces. */
+/**
+ * Normalizes a validated URL so that paths can be appended. The parser accepts text that would break concatenation:
+ * `https://a.test/?`, `/./`, spaces.
+ */
 const baseUrlOf = (value: string): string => {
   const url = new URL(value);
   return `${url.origin}${url.pathname}`.replace(/\/+$/, "");
@@ -322,7 +332,7 @@ const secretOf = (holder: Record<string, unknown>, key: string): Secret | undefi
 };
 const fileOf = (path: string | undefined): Secret | undefined =>
   path === undefined ? undefined : { kind: "file", path };
-/** An optional property that is left out, not undefined. */
+/** Returns `{ [key]: value }`, or `{}` if the value is undefined, for spreading into exact optional properties. */
 const some = <K extends string, V>(key: K, value: V | undefined): Partial<Record<K, V>> =>
   (value === undefined ? {} : { [key]: value }) as Partial<Record<K, V>>;
 
@@ -446,7 +456,7 @@ const must = (secret: Secret | undefined): Secret => {
   return secret;
 };
 
-/** The settings as `check-config` prints them: secrets say where they are, never what they are. */
+/** The settings as `check-config` prints them: each secret is replaced with its location. */
 export function describeConfig(settings: ServerSettings): Record<string, unknown> {
   const shown = (value: unknown): unknown => {
     const secret = secretSchema.safeParse(value);

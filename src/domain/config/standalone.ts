@@ -22,7 +22,7 @@ export const layoutOf = (folder: string) =>
     depotReadToken: `${folder}/secrets/depot-read`,
     databaseUrl: `${folder}/secrets/database-url`,
     adminToken: `${folder}/secrets/admin-token`,
-    /** Each of these two has a private key and its certificate, so that they are replaced together. */
+    /** `authority` and `tls` each contain a private key and its certificate, so that one write replaces both. */
     authority: `${folder}/secrets/ca-key.pem`,
     tls: `${folder}/secrets/server.pem`,
     enroll: `${folder}/enroll`,
@@ -56,7 +56,7 @@ export function externalServices(settings: Mapping, env: Env): External {
   };
 }
 
-/** The URL's port on all interfaces, unless the URL names this machine's loopback. */
+/** The listen address for a public URL: its port on all interfaces, or only on loopback for a loopback URL. */
 export function listenAddressOf(publicUrl: string): string {
   const { hostname = "", port = "" } = URL.parse(publicUrl) ?? {};
   const isLoopback = /^(127(\.\d+){3}|\[::1\])$/.test(hostname);
@@ -101,7 +101,7 @@ export function serverConfigOf(it: {
       // The depot stops right after the server, and the next start resumes the copy.
       drainTimeout: "5s",
     },
-    // Whoever turns tokens off wants the identity provider to be the only way in.
+    // An operator who disables API tokens expects the identity provider to be the only way to sign in.
     auth: { loginLinks: section(settings, "auth")["apiTokens"] !== false },
     depots: { controlTokenFile: layout.depotControlToken, readTokenFile: layout.depotReadToken, nodes: [local] },
     ...(!it.external.database && { database: { urlFile: layout.databaseUrl } }),

@@ -1,7 +1,7 @@
 /**
- * Reads one strict YAML document against a zod schema: every issue at once, each with file, line and column, unknown keys
- * refused with a hint. Environment variables may override scalars and lists (of scalars by commas, of maps as JSON). Shared by the configuration
- * files of all programs.
+ * Reads the YAML configuration file of any of the programs against a zod schema. Reports all issues at once with their
+ * positions, and rejects unknown keys. Environment variables can override scalars and lists (comma-separated, or JSON
+ * for lists of maps).
  */
 import { isMap, isNode, isPair, isScalar, isSeq, parseDocument, type LineCounter } from "yaml";
 import type { Document, Node, YAMLMap } from "yaml";
@@ -25,14 +25,14 @@ export type ConfigIssue = {
 export type StrictResult<T> =
   | { ok: true; value: T; locate: Locate; warnings: ConfigIssue[] }
   | { ok: false; issues: ConfigIssue[] };
-/** Where a key stands: for checks that look at more than one value. */
+/** Returns the position of a key, for validation rules that run after the schema. */
 export type Locate = (path: readonly PropertyKey[]) => { file: string; line: number; column: number };
 /** Overrides by environment: dotted path → variable name and value. */
 export type Overrides = ReadonlyMap<string, { name: string; value: string }>;
 
 const MAX_BYTES = 4 * 1024 ** 2;
 
-/** Parses and checks `text`. `value` is complete with defaults; without it, `issues` names everything that is wrong. */
+/** Parses and validates `text`. Returns the value with defaults applied, or all issues. */
 export function readStrictYaml<S extends z.ZodObject>(
   schema: S,
   text: string,
@@ -47,7 +47,7 @@ export function readStrictYaml<S extends z.ZodObject>(
   });
   const space = misplacedSpace(text, true);
   const spaces = space === undefined ? [] : [at(space, NO_BREAK_MESSAGE, NO_BREAK_HINT)];
-  // The other issues are its consequences, and cannot be understood from the screen.
+  // Report only the no-break space: it is invisible, so the other issues that it causes would be confusing.
   if (!read.ok) return spaces.length > 0 ? { ok: false, issues: spaces } : read;
   const lost = JSON.stringify(read.value).includes("\uFFFD")
     ? [at(Math.max(0, text.search(/(?<=^[^#\n]{0,500})\uFFFD/m)), "a value is not UTF-8", "save the file as UTF-8")]
@@ -82,7 +82,7 @@ function readDocument<S extends z.ZodObject>(
   const unknown = isMap(root) ? unknownKeys(root, schema, [], file, lines) : [];
   const data = applyOverrides((document.toJS() as Record<string, unknown> | null) ?? {}, schema, overrides);
   const parsed = schema.safeParse(data);
-  // zod finds those below an alias too, but without the position of the key
+  // zod's own unknown-key issues have no position. Keep them only if we found none, as happens below a YAML alias.
   const others = (parsed.error?.issues ?? []).filter((it) => unknown.length === 0 || it.code !== "unrecognized_keys");
   const invalid = others.map(explain(locate));
   const issues = [...unknown, ...invalid].toSorted((a, b) => a.line - b.line || a.column - b.column);
@@ -134,7 +134,7 @@ function remedy(it: z.core.$ZodIssue): string {
   return it.message;
 }
 
-/** Own check instead of zod's: it knows the position of each key and sees `__proto__`. */
+/** Finds unknown keys. Unlike zod's check, it reports each key's position and detects `__proto__`. */
 function unknownKeys(
   map: YAMLMap,
   schema: z.ZodObject,
@@ -175,7 +175,7 @@ function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
   return schema;
 }
 
-/** The position of the value at `path`, or of the nearest thing above it that exists. */
+/** The position of the value at `path`, or of its nearest existing ancestor. */
 function positionOf(
   document: Document,
   lines: LineCounter,
@@ -211,7 +211,10 @@ function applyOverrides(data: Record<string, unknown>, schema: z.ZodObject, over
   return data;
 }
 
-/** A text from the environment as the schema's type; what does not fit stays text and is refused by the schema. */
+/**
+ * Converts an environment variable to the schema's type. An invalid value stays a string, which the schema then
+ * rejects.
+ */
 function coerce(value: string, schema: z.core.$ZodType): unknown {
   if (schema instanceof z.ZodBoolean) return value === "true" ? true : value === "false" ? false : value;
   if (schema instanceof z.ZodNumber) return /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value;
