@@ -13,13 +13,13 @@ describe("docs/reference/errors.md", () => {
   });
 });
 
-describe("the catalogue", () => {
+describe("the error catalog", () => {
   it.each(codes)("%s is a snake_case code with an HTTP status of an error", (code) => {
     expect(code).toMatch(/^[a-z]+(_[a-z0-9]+)*$/);
     expect(ERRORS[code].status).toBeGreaterThanOrEqual(400);
     expect(ERRORS[code].status).toBeLessThan(600);
   });
-  it("makes failures whose message is the catalogue's text and whose cause stays apart", () => {
+  it("creates failures with the catalog's message, and keeps the cause out of the message and the detail", () => {
     const made = failure("control_conflict", { control: "approve", because: "no wave waits" }, new Error("planted"));
     expect(isFailure(made)).toBe(true);
     expect(made).toMatchObject({ code: "control_conflict", status: 409, handling: "halt" });

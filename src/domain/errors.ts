@@ -875,7 +875,7 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 export type DetailOf<C extends ErrorCode> = Parameters<(typeof ERRORS)[C]["says"]> extends [infer D] ? D : undefined;
 
-/** A failure with a permanent code. Its message is for people and never carries a secret; `cause` stays in the log. */
+/** An error with a stable code. Its message is shown to users and never contains a secret. `cause` is only logged. */
 export class Failure<C extends ErrorCode = ErrorCode> extends Error {
   override readonly name = "Failure";
   readonly code: C;

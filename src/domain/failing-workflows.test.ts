@@ -26,6 +26,6 @@ test.each<[string, RunningWorkflow[], FailedRun[], [string, number][]]>([
   ["a run that fails after each restart", running("gitSync", 1), failed("gitSync", "w", "w"), [["run", 2]]],
   ["a release that cannot be fetched", [], failed("artifactFetch", "w", "w"), []],
   ["failed runs and a failing task", running("gitSync", 4), failed("gitSync", "w", "w"), [["task", 3]]],
-])("%s", (_, open, ended, expected) =>
+])("decides whether a workflow keeps failing, given %s", (_, open, ended, expected) =>
   expect(findFailing(open, ended).map(({ what, failures }) => [what, failures])).toEqual(expected),
 );

@@ -11,14 +11,17 @@ export type FailingWorkflow = {
 export type PendingActivity = {
   type: string;
   attempt: number;
-  /** How long the current attempt has run. Null: it waits for its next retry. */
+  /** How long the current attempt has run. Null while the activity waits for its next retry. */
   runningMs: number | null;
   error: string;
 };
 export type RunningWorkflow = { workflowId: string; type: string; taskAttempt: number; activities: PendingActivity[] };
 export type FailedRun = { workflowId: string; type: string };
 
-/** A killed worker or a downgrade costs one attempt or run. These counts are all reached within 30 seconds. */
+/**
+ * The thresholds are above the single failure that a killed worker or a downgrade causes. A persistent failure reaches
+ * each within 30 seconds.
+ */
 const TASK_FAILURES = 2;
 const ACTIVITY_FAILURES = 4;
 const RUN_FAILURES = 2;
@@ -27,7 +30,10 @@ const RECOVERED_MS = 20_000;
 /** Failed runs are counted over this time. */
 export const FAILED_RUNS_MS = 3 * 60_000;
 
-/** These fail when a receiver, a release source, an executor or a depot is down, and report that themselves. */
+/**
+ * These workflows fail when a notification receiver, a release source, an executor or a depot is down, and report that
+ * themselves.
+ */
 const CALLS_OUTSIDE = new Set(["notify", "artifactFetch", "executorJob", "replicationExecution"]);
 
 /** One entry per workflow ID. `error` is empty where only the history has it. */

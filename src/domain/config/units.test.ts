@@ -38,5 +38,7 @@ describe("did you mean", () => {
     ["zzz", undefined],
     ["ur", "url"],
     ["lis", undefined],
-  ])("%s → %s", (name, known) => expect(closest(name, ["listen", "publicUrl", "url"])).toBe(known));
+  ])("for the name %s, suggests %s", (name, known) =>
+    expect(closest(name, ["listen", "publicUrl", "url"])).toBe(known),
+  );
 });

@@ -1,11 +1,14 @@
-/** Durations and sizes as people write them in configuration files, as zod schemas that yield milliseconds and bytes. */
+/** Zod schemas that parse the durations and sizes in configuration files into milliseconds and bytes. */
 import { z } from "zod";
 import { parseDuration } from "../gitops/duration.ts";
 
 const NO_DURATION = "must be a duration, for example 90s, 5m, 1h30m or 30d";
 const NO_SIZE = "must be a size, for example 64MiB";
 
-/** `90s`, `1h30m`, `30d`, or `0` → whole milliseconds. Retention may be longer than any duration in Git. */
+/**
+ * Parses `90s`, `1h30m`, `30d` or `0` into milliseconds. It has no upper limit, unlike durations in Git, so that
+ * retention periods can be long.
+ */
 export const durationMs = z.union([z.string(), z.number()], { error: NO_DURATION }).transform((value, context) => {
   // 0.1.0 also accepts `1d0`.
   const ms = parseDuration(String(value).replace(/d0$/, "d"), Number.MAX_SAFE_INTEGER);

@@ -1,4 +1,4 @@
-/** The size of what exporters were given. A collector measures it for each exporter, but not for each signal. */
+/** Computes the bytes passed to each exporter. A collector measures them per exporter, not per signal. */
 import type { ExporterFlow } from "./summary.ts";
 
 /** The sum of one exporter's histogram since the collector's start. */
@@ -22,7 +22,10 @@ export function withBytes(
   });
 }
 
-/** While an exporter is stuck, only its queues show which signals got the data. */
+/**
+ * Ways to divide an exporter's bytes among its signals, best first. A stuck exporter counts no items, so its queue
+ * sizes are the fallback.
+ */
 const WEIGHTS: readonly ((row: ExporterFlow) => number)[] = [
   ({ sent, failed }) => sent + failed,
   ({ queueSize }) => queueSize,

@@ -3,12 +3,15 @@ import { isMap } from "../agents/config-compare.ts";
 import { parseDuration } from "../gitops/duration.ts";
 import { valueAt } from "../value-at.ts";
 
-/** Without underscores, because upstream renames `hostmetrics` to `host_metrics` and so on. */
+/** The component's type, without underscores because upstream renames `hostmetrics` to `host_metrics` and so on. */
 export const typeOf = (id: string): string => (id.split("/")[0] ?? "").replaceAll("_", "");
 
 const MINUTE_MS = 60_000;
 
-/** Undefined if it is not set. A variable's value is unknown here, so its default or a minute stands for it. */
+/**
+ * Undefined if the setting is absent. An environment variable cannot be resolved here, so its default is used, or one
+ * minute if it has none.
+ */
 function durationAt(settings: unknown, ...path: string[]): number | undefined {
   const text = valueAt(settings, path);
   if (typeof text !== "string") return undefined;
@@ -19,7 +22,10 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 const every = (minutes: number, types: string): [string, number][] =>
   words(types).map((type) => [type, minutes * MINUTE_MS]);
 
-/** Default intervals of a minute or more. A faster scraper looks like even traffic without help. */
+/**
+ * Receivers whose default scrape interval is a minute or more. Faster scrapers look like steady traffic, so they need
+ * no entry.
+ */
 const SLOW_SCRAPERS = new Map([
   ...every(1, "chrony filestats haproxy hostmetrics httpcheck kafkametrics mongodb nsxt systemd tlscheck"),
   ...every(1, "windowsperfcounters"),
@@ -51,7 +57,7 @@ export const isHostBound = (id: string, settings?: unknown): boolean =>
   HOST_BOUND.has(typeOf(id)) &&
   ["target_allocator", "k8s_leader_elector"].every((key) => valueAt(settings, [key]) === undefined);
 
-/** The times between two scrapes, for each job. 0: the receiver is not known to scrape. */
+/** The scrape interval of each job, or 0 if the receiver is not known to scrape. */
 export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
   if (typeOf(id) !== "prometheus")
     return [durationAt(settings, "collection_interval") ?? SLOW_SCRAPERS.get(typeOf(id)) ?? 0];
@@ -61,7 +67,7 @@ export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
   return jobs.map((job) => durationAt(job, "scrape_interval") ?? globalMs);
 }
 
-/** The setting for how long a processor or connector holds data, and its default. */
+/** The setting for how long a processor or connector buffers data, and its default. */
 const BUFFERS = new Map<string, [string, number]>([
   ["batch", ["timeout", 200]],
   ["tailsampling", ["decision_wait", 30_000]],
@@ -96,7 +102,7 @@ export const makesDeltas = (id: string, settings: unknown): boolean =>
 const asksForDeltas = (settings: unknown): boolean =>
   valueAt(settings, ["aggregation_temporality"]) === "AGGREGATION_TEMPORALITY_DELTA";
 
-/** Whether a processor's or connector's output has delta metrics. `hadDeltas`: whether its input has. */
+/** Whether a processor's or connector's output has delta metrics. `hadDeltas` is true if its input has them. */
 export function leavesDeltas(id: string, settings: unknown, hadDeltas: boolean): boolean {
   if (typeOf(id) === "deltatocumulative") return false;
   return (
@@ -112,7 +118,7 @@ export const selects = (id: string): boolean => /filter|sampl/.test(typeOf(id));
 /** These exporters hand data to a sender of their own, whose failures they do not count. */
 const SENDS_LATER = new Set(["azuremonitor", "datadog", "pulsar"]);
 
-/** Why an exporter's counters do not prove that a backend got the data. Null: they do. */
+/** Why an exporter's counters do not prove that a backend got the data. Null if they do prove it. */
 export function whyBlind(id: string, settings: unknown, hasDeltas = false): string | null {
   const type = typeOf(id);
   if (type === "prometheusremotewrite" && hasDeltas) return `${id} drops delta metrics and counts them as sent`;

@@ -4,12 +4,12 @@ import { PARTIAL_SUCCESS, rejectionIn } from "./rejection-log.ts";
 import { SIGNALS, type Signal } from "./summary.ts";
 import { FLOW_LIMITS, isComponentId } from "./wire.ts";
 
-/** Begins the messages for a retry (level info), and for dropped and refused data (level error). */
+/** The prefix of the log messages for a retry (level info), and for dropped and refused data (level error). */
 const EXPORT_FAILED = "Exporting failed";
 /** A regular expression that every line with an error matches. */
 export const ERROR_PATTERN = `${EXPORT_FAILED}|${PARTIAL_SUCCESS}`;
 
-/** `isSymptom`: the queue is full, which says nothing about why the exporter does not empty it. */
+/** `isSymptom` marks a "queue is full" error, which does not explain why the exporter is not sending. */
 export type LoggedError = { atMs: number; id: string; signal: Signal; text: string; isSymptom: boolean };
 
 export const errorKey = ({ id, signal, isSymptom }: Pick<LoggedError, "id" | "signal" | "isSymptom">): string =>

@@ -1,8 +1,8 @@
-/** Makes an exporter's error fit to leave the log: it is shown to viewers, and in terminals. */
+/** Masks and shortens an exporter's logged error, so that it is safe to show to viewers and in terminals. */
 import { redactLogText } from "../secrets/logs.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 
-/** Wrappers that every error has. gRPC's status code stays. */
+/** Generic error prefixes that add no information. A specific gRPC status code is kept. */
 const NOISE =
   /not retryable error: |Permanent error: |failed to make an HTTP request: |error exporting items, |rpc error: (?:code = Unknown desc = )?/g;
 /** Go quotes these parts itself. Any other quoted text may be telemetry, and is masked. */
@@ -13,7 +13,7 @@ const URL_PATH = /(?<=\bhttps?:\/\/[^\s/]{1,300})\/[^\s?"]*/g;
 /** Some backends take a token in the path, and it may look like a word. */
 const maskPath = (path: string): string => path.replaceAll(/[^/,:]{12,}/g, "[masked]");
 
-/** For the host, after it has replaced the values that it knows. */
+/** Cleans up an error on the host. The caller must first redact the secret values that it knows. */
 export const errorTextOf = (redacted: string): string =>
   maskError(
     redacted
@@ -22,14 +22,17 @@ export const errorTextOf = (redacted: string): string =>
       .replaceAll(QUOTED_URL, "$1"),
   );
 
-/** One line within the limit. It masks before it cuts, because half a secret is not recognized as one. */
+/**
+ * Returns one masked line within the length limit. Masking comes first, because a truncated secret would not be
+ * recognized.
+ */
 export const maskError = (text: string): string =>
   shortened(redactLogText(text.toWellFormed().replaceAll(URL_PATH, maskPath)).replaceAll(/\s+/g, " ").trim());
 
 const HEAD_CHARS = 100;
 const GAP = " … ";
 
-/** Go wraps errors from the outside in, so the end says the most. Cuts only between words. */
+/** Removes whole words from the middle, because a wrapped Go error has its root cause at the end. */
 function shortened(text: string): string {
   if (text.length <= FLOW_LIMITS.errorChars) return text;
   const head = text.slice(0, Math.max(0, text.lastIndexOf(" ", HEAD_CHARS)));

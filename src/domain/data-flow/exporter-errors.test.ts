@@ -6,13 +6,13 @@ import { joinRecent, sumRates } from "./rates.ts";
 import type { ExporterFlow, FlowSummary } from "./summary.ts";
 import { decodeReport, encodeReport, FLOW_LIMITS } from "./wire.ts";
 
-describe("the log", () => {
+describe("latestErrors", () => {
   const RETRY = "Exporting failed. Will retry the request after interval.";
   const fields = { "otelcol.component.id": "otlp/a", "otelcol.signal": "logs" };
   const json = (ts: number, error: string, msg = RETRY): string => JSON.stringify({ ts, msg, ...fields, error });
   const texts = (...lines: string[]): string[] => latestErrors(lines).map(({ text }) => text);
 
-  it("has errors in both encodings, and in the supervisor's copies", () => {
+  it("finds errors in JSON and console encoding, and in the supervisor's copies", () => {
     const text = `1970-01-01T00:00:01.000Z\tinfo\tinternal/retry_sender.go:133\t${RETRY}\t${JSON.stringify({ ...fields, error: "refused" })}`;
     const copy = JSON.stringify({ level: "info", ts: 9, logger: "supervisor.collector", msg: text });
     for (const line of [json(1, "refused"), text, copy])
@@ -21,7 +21,7 @@ describe("the log", () => {
       ]);
   });
 
-  it("gives the newest cause, which a full queue does not replace", () => {
+  it("returns the newest cause in addition to a later full-queue error", () => {
     const full = json(3, "sending queue is full", "Exporting failed. Rejecting data.");
     expect(texts(full, json(2, "new"), json(1, "old"))).toEqual(["sending queue is full", "new"]);
   });
@@ -32,7 +32,7 @@ describe("the log", () => {
     expect([texts(partial(1)), texts(partial(0))]).toEqual([["the backend rejected items: too old"], []]);
   });
 
-  it("has no error in printed telemetry", () => {
+  it("ignores errors inside printed telemetry", () => {
     expect(texts(json(1, "x", `Body: Str(${json(1, "y")})`), `Body: Str(${json(1, "y")})`)).toEqual([]);
   });
 });
@@ -64,7 +64,7 @@ describe("an error's text", () => {
       "request to http://a.example/in/[masked]/v1/logs failed",
     ],
     ["denied\u001B[2J\r\n\u202Efor\u2028password=hunter2", "denied [2J for password=[masked]"],
-  ])("%s", (logged, shown) => {
+  ])("is cleaned up and masked: %s", (logged, shown) => {
     expect(errorTextOf(logged)).toBe(shown);
     expect(maskError(shown)).toBe(shown);
   });
@@ -111,7 +111,11 @@ describe("a report", () => {
   type Step = [Partial<ExporterFlow>, ...LoggedError[]];
 
   it.each<[string, Step[], string]>([
-    ["has the error until a delivery", [[OK], [STUCK, logged(7, "a")], [STUCK], [FAILED], [IDLE], [OK]], "- a a a a -"],
+    [
+      "shows the error until the exporter delivers again",
+      [[OK], [STUCK, logged(7, "a")], [STUCK], [FAILED], [IDLE], [OK]],
+      "- a a a a -",
+    ],
     [
       "has the latest error",
       [
@@ -125,9 +129,9 @@ describe("a report", () => {
     ["forgets an error after a recovery", [[FAILED, logged(4, "a")], [OK, logged(6, "a")], [STUCK]], "a - -"],
     ["has no error from before the start", [[STUCK, logged(-0.01, "a")]], "-"],
     ["has no error from the future", [[STUCK, logged(60, "a")], [STUCK]], "- -"],
-    ["has the error of a filling queue", [[{ sent: 9, queueSize: 500 }, logged(1, "a")]], "a"],
+    ["shows the error of an exporter whose queue is half full", [[{ sent: 9, queueSize: 500 }, logged(1, "a")]], "a"],
     [
-      "prefers a cause",
+      "prefers the root cause to a full-queue error",
       [
         [FAILED, logged(1, "full", { isSymptom: true })],
         [FAILED, logged(6, "a"), logged(7, "full", { isSymptom: true })],
@@ -160,7 +164,7 @@ describe("a report", () => {
   });
 });
 
-describe("on the wire", () => {
+describe("exporter errors in an encoded report", () => {
   const received = (exporters: ExporterFlow[]): readonly ExporterFlow[] | undefined => {
     const report = decodeReport(encodeReport(summary(exporters)), maskError);
     return report !== undefined && "run" in report ? report.exporters : undefined;
@@ -168,7 +172,7 @@ describe("on the wire", () => {
   const many = (length: number, idChars: number, more: Partial<ExporterFlow>): ExporterFlow[] =>
     Array.from({ length }, (_, i) => row({ id: String(i).padEnd(idChars, "x"), ...more }));
 
-  it("an error is masked and bounded again", () => {
+  it("are masked and limited in size again when the report is decoded", () => {
     const errors = ["\u001B[2Jtoken=abc\0\uD800", "word ".repeat(300), "word ".repeat(500), "\n"];
     const shown = received(errors.map((error, i) => row({ id: `e${i}`, error })))?.map(({ error }) => error);
     expect(shown?.map((it) => it?.length)).toEqual([expect.any(Number), 296, undefined, undefined]);
@@ -177,7 +181,7 @@ describe("on the wire", () => {
     expect(received(many(30, 3, { error: "a" }))?.filter(({ error }) => error === "a")).toHaveLength(20);
   });
 
-  it("errors, and then bytes, give way to the counts", () => {
+  it("are dropped from an oversized report before the byte counts, and the item counts are kept", () => {
     const error = "word ".repeat(60);
     expect(received(many(150, 3, { bytes: 1, error }))).toEqual(many(150, 3, { bytes: 1 }));
     expect(received(many(200, 128, { bytes: 1e12, error }))).toEqual(many(200, 128, {}));

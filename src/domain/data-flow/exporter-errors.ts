@@ -3,11 +3,11 @@ import { errorKey, type LoggedError } from "./error-log.ts";
 import type { ExporterFlow, FlowSummary } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 
-/** A queue that is half full is in trouble even if some data leaves it. */
+/** An exporter whose queue is at least half full counts as failing, even if it sends some data. */
 export const isFailing = ({ sent, failed, maybeRejected = 0, queueSize, queueCapacity }: ExporterFlow): boolean =>
   failed + maybeRejected > 0 || (queueSize > 0 && (sent === 0 || 2 * queueSize >= queueCapacity));
 
-/** `sinceMs`: older errors are about an earlier failure, or about an earlier run of the collector. */
+/** Errors logged before `sinceMs` belong to an earlier failure or an earlier run of the collector. */
 type State = { sinceMs: number; isFailing: boolean };
 
 const keyOf = ({ id, signal }: ExporterFlow): string => `${signal} ${id}`;
@@ -17,7 +17,10 @@ export class ExporterErrors {
   private states = new Map<string, State>();
   private run: string | undefined;
 
-  /** The texts must be masked. They are kept, because a collector can wait long between two retries. */
+  /**
+   * The caller must mask the error texts first. Errors are kept across reports, because a collector can wait long
+   * between two retries.
+   */
   note(errors: readonly LoggedError[]): void {
     for (const error of errors) this.errors.set(errorKey(error), error);
   }

@@ -21,8 +21,8 @@ const CLOCK_SLACK_MS = 250;
 const RECENT_START_MS = FLOW_TIMING.restEveryMs + FLOW_TIMING.fastEveryMs;
 
 /**
- * There is no summary whenever the counts of the window are not certain. `newRun` names the run if the collector has
- * started since the baseline. A window shorter than `minWindowMs` stays open.
+ * Returns no summary if the window's counts are uncertain. A window shorter than `minWindowMs` stays open. `newRun` is
+ * the run's name if the collector has restarted since the baseline.
  */
 export function measure(
   previous: Baseline | undefined,
@@ -48,7 +48,7 @@ export function measure(
   return { baseline, summary: { run, uptimeMs, windowMs, receivers, processors, exporters, memoryBytes } };
 }
 
-/** Uptime alone cannot tell: a new run can have a longer uptime than the old one had at its last reading. */
+/** Compares start times, not uptimes: a new run can have a longer uptime than the old run had at its last reading. */
 export const isSameRun = (a: TimedReading, b: TimedReading): boolean =>
   b.fromMs - b.uptimeMs <= a.toMs - a.uptimeMs + CLOCK_SLACK_MS &&
   a.fromMs - a.uptimeMs <= b.toMs - b.uptimeMs + CLOCK_SLACK_MS;

@@ -19,7 +19,7 @@ it.each<[string, unknown, string[], unknown]>([
   ["another machine", { readers: [pull("192.0.2.8")] }, [], { unavailable: "not_local" }],
   ["a name", { readers: [pull("127.0.0.1.example.com")] }, [], { unavailable: "not_local" }],
   ["no IP address", { readers: [pull("127.0.0.999")] }, [], { unavailable: "not_local" }],
-])("%s", (_, metrics, args, endpoint) => {
+])("determines the metrics endpoint for %s", (_, metrics, args, endpoint) => {
   const settings = metricsSettingsOf({ service: { telemetry: { metrics } } }, args);
   expect(metricsEndpointOf(settings, HOST)).toEqual(endpoint);
 });

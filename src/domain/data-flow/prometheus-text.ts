@@ -4,12 +4,12 @@ import type { Reading } from "./meter.ts";
 import { SIGNALS, type Signal, type UnavailableReason } from "./summary.ts";
 import { FLOW_LIMITS, isCount } from "./wire.ts";
 
-/** Series of the metrics below; all others are skipped unparsed. */
+/** Only series of the metrics below count toward this limit. All others are skipped without parsing. */
 const MAX_SERIES = 10_000;
 
 type Kind = "receiver" | "processor" | "exporter";
 type Field = "accepted" | "refused" | "incoming" | "outgoing" | "sent" | "failed" | "queueSize" | "queueCapacity";
-/** Without a signal in the metric's name, a label has it. */
+/** `signal` is absent if it comes from a label instead of the metric's name. */
 type Metric = { kind: Kind; field: Field; signal?: Signal };
 
 const ITEMS: Readonly<Record<Signal, string>> = { traces: "spans", metrics: "metric_points", logs: "log_records" };
@@ -37,8 +37,8 @@ const SERIES = new RegExp(
   "gm",
 );
 /**
- * Only the sums of these histograms are read. Up to 0.158, the second one measured what entered the queue. Since then
- * it measures batches that leave it, and the first one has the old meaning.
+ * Only the sums of these histograms are read. Up to collector 0.158, `queue_batch_send_size` measured the data that
+ * entered the queue. Later versions use `enqueue_size` for that, and the old name for batches that leave the queue.
  */
 const [ENQUEUED, OLD_ENQUEUED] = ["enqueue_size", "queue_batch_send_size"];
 const BYTE_SERIES = new RegExp(
@@ -62,7 +62,7 @@ export function parseMetrics(text: string): Reading | { unavailable: Unavailable
     else add(components, metric, labels, Math.round(value));
     if (++series > MAX_SERIES || components.size > FLOW_LIMITS.components) return { unavailable: "too_large" };
   }
-  // Only the uptime tells a restart from a drop.
+  // Without the uptime, a restart cannot be distinguished from a drop in traffic.
   const uptime = process.get("process_uptime");
   if (uptime === undefined) return { unavailable: "unreadable" };
   const memory = process.get("process_memory_rss");
@@ -72,7 +72,10 @@ export function parseMetrics(text: string): Reading | { unavailable: Unavailable
   return byteCounters.length === 0 ? reading : { ...reading, byteCounters };
 }
 
-/** Bytes are optional, so a bad value costs only that exporter's bytes. An exporter that cannot measure records -1. */
+/**
+ * Bytes are optional, so an invalid value discards only that exporter's byte count. An exporter that cannot measure
+ * records -1.
+ */
 function byteCountersIn(text: string, exporters: ReadonlySet<string>): ByteCounter[] {
   const counters = new Map<string, ByteCounter>();
   let series = 0;

@@ -9,7 +9,10 @@ import {
   type Signal,
 } from "./summary.ts";
 
-/** The time that displayed rates cover. A window at rest may be slightly shorter than its interval. */
+/**
+ * The period that displayed rates cover. It is just under the slow reporting interval, because a window can be slightly
+ * shorter than that interval.
+ */
 export const SHOWN_MS = 0.95 * FLOW_TIMING.restEveryMs;
 
 export const OUTCOMES = ["accepted", "refused", "sent", "failed"] as const;
@@ -131,7 +134,9 @@ export function joinRecent(samples: readonly FlowSample[], atLeastMs: number): F
   };
 }
 
-/** Bytes are left out unless every window with items has them, because a part would look like smaller items. */
+/**
+ * Bytes are left out unless every window with items has them, because a partial sum would understate the size per item.
+ */
 function joinExporters(rows: readonly ExporterFlow[]): ExporterFlow[] {
   const filled = rows.map((it) => ({
     ...it,

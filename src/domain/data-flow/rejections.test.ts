@@ -63,21 +63,37 @@ function windows(excerpt: LogExcerpt, ageMs = 0) {
   });
 }
 
-describe("reports", () => {
+describe("data flow reports", () => {
   const unsampled = logSamplingOf({ logs: { sampling: { enabled: false } } });
-  // For each window: failed, and after a "?" maybe rejected.
+  // The expected string has one entry per window: `failed`, or `failed?maybeRejected`.
   it.each<[string, LogExcerpt, string]>([
     ["count a rejection once, in its window", { rejections: [at(4_999, 3), at(5_001, 4)] }, "3 4 0 0"],
-    ["wait for counters that follow their line", { rejections: [at(1_000, 100), at(4_999, 20)] }, "100 20 0 0"],
-    ["forget a claim beyond what was sent", { rejections: [at(1_000, 900)] }, "100 0 0 0"],
+    [
+      "count a rejection in the next window if the counters lag behind the log",
+      { rejections: [at(1_000, 100), at(4_999, 20)] },
+      "100 20 0 0",
+    ],
+    ["never count more rejected items than were sent", { rejections: [at(1_000, 900)] }, "100 0 0 0"],
     ["ignore the previous run", { rejections: [at(-1, 5)] }, "0 0 0 0"],
     ["are certain below the sampling limit", { rejections: burst(9, 2) }, "18 0 0 0"],
-    ["are unsure until a full tick ends", { rejections: burst(10, 2) }, "20?80 0?100 0?100 0"],
+    [
+      "mark items as possibly rejected until a saturated sampling tick ends",
+      { rejections: burst(10, 2) },
+      "20?80 0?100 0?100 0",
+    ],
     ["are certain without sampling", { rejections: burst(20, 2), sampling: unsampled }, "40 0 0 0"],
     ["ignore mere warnings", { rejections: burst(10, 0) }, "0 0 0 0"],
     ["ignore another exporter", { rejections: burst(10, 2, "otlp/b") }, "0 0 0 0"],
-    ["share the sampler", { rejections: [...burst(9, 0, "otlp/b"), at(2_000, 1)] }, "1?99 0?100 0?100 0"],
-    ["are unsure after a gap", { rejections: [at(1_000, 1)], hasGap: true }, "1?99 0 0 0"],
+    [
+      "count other exporters' lines toward the sampling limit",
+      { rejections: [...burst(9, 0, "otlp/b"), at(2_000, 1)] },
+      "1?99 0?100 0?100 0",
+    ],
+    [
+      "mark items as possibly rejected after a gap in the log",
+      { rejections: [at(1_000, 1)], hasGap: true },
+      "1?99 0 0 0",
+    ],
     ["ignore a gap without rejections", { rejections: [], hasGap: true }, "0 0 0 0"],
   ])("%s", (_, excerpt, expected) => {
     const rows = windows(excerpt).flatMap(({ exporters }) => exporters);

@@ -2,7 +2,7 @@
 import { DEFAULT_SAMPLING, type LogSampling, type Rejection } from "./rejection-log.ts";
 import type { ExporterFlow } from "./summary.ts";
 
-/** What the log has gained since the previous excerpt. `hasGap`: a part of that was not read. */
+/** The rejections logged since the previous excerpt. `hasGap` is true if some new lines were not read. */
 export type LogExcerpt = { rejections: readonly Rejection[]; sampling?: LogSampling; hasGap?: boolean };
 
 type Window = { startedAtMs: number; fromMs: number; toMs: number };
@@ -10,7 +10,7 @@ type Window = { startedAtMs: number; fromMs: number; toMs: number };
 type Entry = Rejection & { open: number };
 
 const MAX_ENTRIES = 10_000;
-/** A line and the counters of its request can fall on different sides of a reading, by at most this much. */
+/** The maximum time between a request's log line and its counter update. A reading can fall between the two. */
 const SKEW_MS = 2_000;
 
 export class RejectionCounter {
@@ -25,7 +25,10 @@ export class RejectionCounter {
     this.hasGap ||= hasGap || all.length > MAX_ENTRIES;
   }
 
-  /** The items up to now are in no window, so their rejections must not reach the next one. */
+  /**
+   * Discards the rejections up to `atMs`. Their items are in no reported window, so they must not count in the next
+   * one.
+   */
   skipUntil(atMs: number): void {
     for (const entry of this.entries) if (entry.atMs <= atMs) entry.open = 0;
     this.hasGap = false;
@@ -57,7 +60,10 @@ export class RejectionCounter {
   }
 }
 
-/** Whether a tick that lasted beyond `fromMs` used up its lines. The log does not mark ticks, so any line may begin one. */
+/**
+ * Whether the log sampler reached its limit in a tick that ended after `fromMs`. The log does not mark ticks, so any
+ * line may be the start of one.
+ */
 const isSaturated = (logged: readonly Rejection[], { tickMs, initial }: LogSampling, fromMs: number): boolean =>
   logged.some(({ atMs }, i) => {
     const last = logged[i + initial - 1];

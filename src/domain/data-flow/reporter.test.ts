@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { TimedReading } from "./meter.ts";
 import { FlowReporter } from "./reporter.ts";
 
-/** `accepted` undefined: the counter is absent. */
+/** Without `accepted`, the reading has no receiver counter. */
 const reading = (atS: number, uptimeS: number, accepted?: number): TimedReading => ({
   fromMs: atS * 1_000,
   toMs: atS * 1_000 + 10,
@@ -67,7 +67,7 @@ describe("windows", () => {
   });
 });
 
-describe("the interval", () => {
+describe("the reporting schedule", () => {
   const atRest = (): FlowReporter => {
     const reporter = new FlowReporter();
     reporter.noteReading(reading(0, 3, 1), { newRun: "a", restarts: 0 });
@@ -83,7 +83,7 @@ describe("the interval", () => {
     expect([reporter.dueInMs(120_000), reporter.dueInMs(121_000)]).toEqual([5_000, 59_000]);
   });
 
-  it("follows a watch, which begins with a reading and ends by itself", () => {
+  it("reads at once on a watch request, and uses its interval until it expires", () => {
     const reporter = atRest();
     reporter.noteWatch(10_000, { everyMs: 15_000, forMs: 20_000 });
     expect(reporter.dueInMs(10_000)).toBe(0);

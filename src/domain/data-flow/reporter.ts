@@ -14,7 +14,7 @@ export class FlowReporter {
   private readonly rejections = new RejectionCounter();
   private baseline: Baseline | undefined;
   private readAtMs = Number.NEGATIVE_INFINITY;
-  /** Replaces the interval once, if it is shorter. */
+  /** A one-time delay for the next reading. It applies only if it is shorter than the regular interval. */
   private nextInMs = Number.POSITIVE_INFINITY;
   private fastUntilMs = Number.NEGATIVE_INFINITY;
   private watch = { everyMs: 0, untilMs: Number.NEGATIVE_INFINITY };
@@ -35,12 +35,15 @@ export class FlowReporter {
     return Math.max(0, this.readAtMs + everyMs - nowMs);
   }
 
-  /** An attempt is running, or the configuration has changed. */
+  /** Switches to fast reports. Call while an attempt is running, or when the configuration has changed. */
   noteChange(nowMs: number): void {
     this.fastUntilMs = nowMs + this.timing.fastForMs;
   }
 
-  /** Also closes the open window as soon as possible, which gives the server a fresh baseline. */
+  /**
+   * Applies the server's watch request, and closes the open window as soon as possible, which gives the server a fresh
+   * baseline.
+   */
   noteWatch(nowMs: number, { everyMs, forMs }: WatchRequest): void {
     this.watch = { everyMs, untilMs: nowMs + forMs };
     this.nextInMs = FLOW_LIMITS.minEveryMs;

@@ -23,13 +23,13 @@ export type ExporterFlow = Component & {
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;
   /**
-   * The OTLP size of the items that it was given. Absent if the collector does not publish it. Only the sum of an
-   * exporter's signals is measured: it is divided among them by their items.
+   * The OTLP size of the items passed to the exporter. Absent if the collector does not publish it. The collector
+   * measures only the total of all signals, which is divided among them by item count.
    */
   bytes?: number;
   /**
-   * Its latest error in the collector's log, masked, from a failure until it delivers again. Absent unless the host
-   * shares its logs.
+   * The exporter's latest logged error, masked. Present from a failure until the exporter delivers again, and only if
+   * the host shares its logs.
    */
   error?: string;
 };
@@ -71,7 +71,7 @@ export type LatestFlow = FlowSample | { atMs: number; unavailable: UnavailableRe
 
 export const FLOW_TIMING = {
   restEveryMs: 60_000,
-  /** During an attempt, after a change, and by default while the server watches the host. */
+  /** The reporting interval during an attempt, after a change, and by default while the server watches the host. */
   fastEveryMs: 5_000,
   /** How long an updater reports fast after an attempt or a change of the configuration. */
   fastForMs: 120_000,
@@ -85,8 +85,8 @@ export const FLOW_TIMING = {
 export const HISTORY_SAMPLES = 120;
 
 /**
- * `stalled`: an exporter had data and sent none of it. `idle`: the report shows neither that nor a delivery, which is
- * normal between two scrapes of a receiver.
+ * `stalled` means that an exporter had data and sent none of it. `idle` means that no exporter stalled or delivered,
+ * which is normal between two scrapes of a receiver.
  */
 export function deliveryOf(report: FlowReport): "stalled" | "delivering" | "idle" {
   if ("unavailable" in report) return "idle";

@@ -17,7 +17,7 @@ import {
 import { disablesMetrics } from "./metrics-endpoint.ts";
 import { SIGNALS, type Signal } from "./summary.ts";
 
-/** `connection` and `steps` can hold secrets, so they are only compared. */
+/** `connection` and `steps` can contain secrets. Use them only for comparison, and never display them. */
 type Component = {
   id: string;
   signal: Signal;
@@ -25,23 +25,29 @@ type Component = {
   /** The settings of the component and of its pipelines. */
   steps: string[];
 };
-/** `everyMs` is the longest scrape interval. `jobsMs` has those of all jobs, if there are several. `isBound`: see `isHostBound`. */
+/**
+ * `everyMs` is the longest scrape interval. `jobsMs` lists each job's interval if there are several jobs. For
+ * `isBound`, see `isHostBound`.
+ */
 export type Input = Component & { everyMs: number; jobsMs?: number[]; isBound?: boolean };
 /** Describes the path from the receivers to an exporter. */
 export type Path = {
   /** Receivers of the exporter's own signal. */
   inputs: string[];
-  /** A connector makes some of its data from another signal. Connectors have no counters. */
+  /** True if a connector derives some of the exporter's data from another signal. Connectors have no counters. */
   isDerived: boolean;
   /** The longest time from a receiver to the backend. */
   delayMs: number;
   warmsUp: boolean;
   hasDeltas: boolean;
-  /** The settings of its filters and samplers. Like `connection`, they are only compared. */
+  /** The settings of the path's filters and samplers. They can contain secrets, so use them only for comparison. */
   selection: string[];
-  /** A filter, sampler or connector may keep items from it. Like `paths`, this is absent in rows of 0.3.0. */
+  /**
+   * True if a filter, sampler or connector may drop items on the path. Like `paths`, it is absent in rows that 0.3.0
+   * stored.
+   */
   isSelective?: boolean;
-  /** The number of ways from a receiver to it. */
+  /** The number of distinct routes from a receiver to the exporter. */
   paths?: number;
 };
 type Traced = Path & Pick<Component, "steps">;
@@ -142,7 +148,7 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
   const pathOf = (pipeline: Pipeline): Traced => {
     const found = known.get(pipeline);
     if (found !== undefined) return found;
-    // Ends a cycle, which the collector refuses.
+    // This placeholder stops the recursion if pipelines form a cycle, which the collector would reject.
     known.set(pipeline, join([]));
     const { signal, receivers, processors } = pipeline;
     const path = join(receivers.map((id) => through(id, signal)));

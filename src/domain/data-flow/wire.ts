@@ -98,7 +98,7 @@ function decodeComponents(json: Readonly<Record<string, unknown>>, mask: Mask) {
 
 type Row = [string, Signal, number, number, number, number, ...unknown[]];
 
-/** Bounds the work of masking. */
+/** Longer error texts are dropped, which limits the CPU time spent on masking. */
 const MAX_UNMASKED_CHARS = 2_000;
 
 function decodeExporters(rows: readonly Row[], mask: Mask): ExporterFlow[] {

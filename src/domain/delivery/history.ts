@@ -1,4 +1,4 @@
-/** A fleet's throughput history: periods that grow longer with their age, and the series of its chart. */
+/** A fleet's throughput history and its chart. Older data is merged into longer periods. */
 import { SIGNALS, type Signal } from "../data-flow/summary.ts";
 import { keyOf, MINUTE_MS, startOf, type MinuteSums } from "./minute-sums.ts";
 import { otherSeries, receivedSeries, signalOfSeries, type Stream } from "./watch-streams.ts";
@@ -13,7 +13,10 @@ export const RESOLUTIONS = [
 ] as const;
 export const HISTORY_HOURS = RESOLUTIONS[2].hours;
 
-/** `seconds`: how much of the period reports cover. The arrays are parallel, and leave out series without data. */
+/**
+ * `seconds` is the part of the period that is covered by reports. The arrays are parallel, and leave out series without
+ * data.
+ */
 export type Period = { atMs: number; minutes: number; seconds: number } & Record<
   "series" | "items" | "failed",
   number[]
@@ -33,7 +36,7 @@ function addTo(period: Period, series: number, items: number, failed: number): v
   period.failed[index] = (period.failed[index] ?? 0) + failed;
 }
 
-/** `periods`: oldest first. */
+/** `periods` must be sorted oldest first. */
 export function mergePeriods(periods: readonly Period[], minutes: number): Period[] {
   const groups = Map.groupBy(periods, ({ atMs }) => startOf(atMs, minutes * MINUTE_MS));
   return Array.from(groups, ([atMs, group]) => {
@@ -53,7 +56,7 @@ export const rangeStart = (hours: number, minutes: number, nowMs: number): numbe
 export const stepMinutes = (hours: number): number =>
   (RESOLUTIONS.find((it) => hours <= it.hours) ?? RESOLUTIONS[2]).minutes;
 
-/** Items per second. Null: no host reported. */
+/** Items per second. An entry is null if no host reported in that period. */
 type Rates = (number | null)[];
 export type SignalChart = {
   signal: Signal;

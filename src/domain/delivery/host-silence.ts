@@ -10,9 +10,12 @@ export const SILENCE = {
   minQuietMs: 10 * MINUTE_MS,
   /** A silence is unusual once it is this many times longer than the host's longest recent pause. */
   pauseFactor: 4,
-  /** Silence means nothing until this many reports have had traffic. */
+  /** A silence is never unusual until this many reports have shown traffic. */
   usualAfterReports: 15,
-  /** Pauses fade over this much traffic, and a silence of this length is taken as intended. */
+  /**
+   * A recorded pause is gradually forgotten over this long a period of traffic. A silence of this length counts as
+   * intentional.
+   */
   forgetMs: 7 * 1_440 * MINUTE_MS,
 } as const;
 
@@ -22,15 +25,15 @@ export const hasTraffic = (report: FlowReport): boolean =>
   (report.receivers.some(({ accepted, refused }) => accepted + refused > 0) ||
     report.exporters.some(({ sent }) => sent > 0));
 
-/** `rate`: the items per second that the host accepted before. */
+/** `rate` is the number of items per second that the host accepted before the silence. */
 export type Quiet = { sinceMs: number; quietMs: number; pauseMs: number; reports: number; rate: number };
 
 export const isUnusual = ({ quietMs, pauseMs, reports }: Quiet): boolean =>
   reports >= SILENCE.usualAfterReports && quietMs >= Math.max(SILENCE.minQuietMs, SILENCE.pauseFactor * pauseMs);
 
-/** A smaller share of its fleet's traffic disappears in the fleet's own variation. */
+/** The loss of a host with a smaller share of its fleet's traffic cannot be distinguished from normal variation. */
 const MIN_SHARE = 0.05;
-/** The fleet's traffic is compared over this long before and after the host's last. */
+/** The fleet's traffic is compared over this long before and after the host went silent. */
 export const COMPARED_MS = 10 * MINUTE_MS;
 
 /** `moved`: the fleet did not lose the host's traffic, so other hosts now receive it. */

@@ -32,7 +32,10 @@ const sample = (
   },
 });
 
-/** What a host does in a minute: sends, queues, drops, has no traffic, or queues at its second exporter. A space: no report. */
+/**
+ * One letter for each minute of a host: `s` sends, `q` queues at exporter a, `Q` queues at both exporters, `d` drops
+ * the data of exporter a, and `-` has no traffic. A space means no report.
+ */
 const MINUTES: Record<string, [number, ExporterFlow[]]> = {
   s: [60, [exporter("a", 60), exporter("b", 60)]],
   q: [60, [exporter("a", 0, 5), exporter("b", 60)]],
@@ -84,11 +87,11 @@ it.each<[string, string[], string[]]>([
     [NIGHT.repeat(6)],
     ["stopped not_receiving:logs", "resumed", "stopped not_receiving:logs", "resumed"],
   ],
-])("%s", (_, hosts, events) => {
+])("emits the expected incident events for %s", (_, hosts, events) => {
   expect(eventsOf(hosts)).toEqual(events);
 });
 
-it("does not take a queue that sends in batches for a stall", () => {
+it("does not count a queue that sends in batches as stalled", () => {
   const totals = new MinuteTotals();
   totals.addSample({
     fleet: "f",

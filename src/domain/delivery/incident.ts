@@ -5,14 +5,14 @@ import type { Loss } from "./watch-streams.ts";
 
 /** A loss that returns within this many minutes continues its incident. */
 export const RECOVERY_MINUTES = 10;
-/** A loss began with a rollout if the rollout updated a host in this time around the loss's first minute. */
+/** A loss is attributed to a rollout if the rollout updated a host in this time around the loss's first minute. */
 export const ROLLOUT_WINDOW = { beforeMs: 10 * MINUTE_MS, afterMs: MINUTE_MS } as const;
 
 export type TracedLoss = Loss & { rollout: number | null };
 export type Incident = {
   sinceMs: number;
   notifiedMs: number;
-  /** Every loss of the incident. One that has ended stays, so that its return is no news. */
+  /** Every loss of the incident. Ended losses are kept, so that a recurrence sends no new notification. */
   losses: (TracedLoss & { hasEnded: boolean })[];
   clearMinutes: number;
 };
@@ -50,7 +50,7 @@ export function followIncident(before: Incident | null, losses: readonly TracedL
 
 export const openLosses = ({ losses }: Incident): TracedLoss[] => losses.filter(({ hasEnded }) => !hasEnded);
 
-/** The newest rollout with which one of these losses began. */
+/** The newest rollout to which one of these losses is attributed. */
 export function rolloutOf(losses: readonly TracedLoss[]): number | null {
   const rollouts = losses.flatMap(({ rollout }) => rollout ?? []);
   return rollouts.length === 0 ? null : Math.max(...rollouts);
@@ -86,7 +86,7 @@ const CHECKS: Readonly<Record<Loss["kind"], string>> = {
   not_receiving: "check the senders, and the receivers' addresses",
 };
 
-/** `rollout`: one with which the loss began, and that can still be rolled back. */
+/** Pass `rollout` only if the loss is attributed to it and it can still be rolled back. */
 export function incidentAdvice(fleet: string, losses: readonly Named[], rollout: number | null): string {
   const check = [...new Set(losses.map(({ kind }) => CHECKS[kind]))].join("; ");
   if (rollout === null) return check;

@@ -5,7 +5,10 @@ import { FLOW_TIMING, type FlowSummary, type Signal } from "../data-flow/summary
 export const MINUTE_MS = 60_000;
 export const startOf = (ms: number, stepMs: number): number => Math.floor(ms / stepMs) * stepMs;
 
-/** An exporter, or with `exporter: null` all receivers of the signal. `OTHER` is all exporters beyond a limit. */
+/**
+ * Names one exporter, or all receivers of the signal if `exporter` is null. `OTHER` stands for all exporters beyond the
+ * limit.
+ */
 export type StreamName = { signal: Signal; exporter: string | null };
 export const OTHER = "";
 export const keyOf = ({ signal, exporter }: StreamName): string =>
@@ -13,10 +16,13 @@ export const keyOf = ({ signal, exporter }: StreamName): string =>
 
 /** `items`: accepted or sent. `failed`: refused or failed. The times are sums over hosts. */
 export type StreamSums = StreamName & { items: number; failed: number; deliveringMs: number; stalledMs: number };
-/** Reports cover the minute from `fromMs` to `toMs`. */
+/** `fromMs` to `toMs` is the part of the minute that is covered by reports. */
 export type MinuteSums = { fleet: string; minuteMs: number; fromMs: number; toMs: number; streams: StreamSums[] };
 
-/** `active`: the host's latest traffic by stream, in epoch seconds. Needed only if an exporter sent nothing. */
+/**
+ * `active` has the time of each stream's latest traffic on the host, in epoch seconds. Needed only if an exporter sent
+ * nothing.
+ */
 export type FleetSample = {
   fleet: string;
   atMs: number;
@@ -24,12 +30,18 @@ export type FleetSample = {
   active: Readonly<Record<string, number>> | null;
 };
 
-/** Hosts choose their exporter IDs. One report cannot use up the limit of its fleet. */
+/**
+ * Exporter IDs come from hosts, so their number is limited. The limit per report keeps one host from using up its
+ * fleet's limit.
+ */
 const MAX_STREAMS = { report: 30, minute: 100 };
-/** A queue that sends in batches looks stalled in a short report. */
+/**
+ * An exporter that delivered this recently is not stalled. A queue that sends in batches can look stalled in a short
+ * report.
+ */
 const RECENT_DELIVERY_MS = 0.9 * FLOW_TIMING.restEveryMs;
 
-/** Every report passes through these maps, so no key is built for a lookup. */
+/** `index` uses nested maps, which avoids building a string key for each stream of every report. */
 type OpenMinute = MinuteSums & { index: Record<Signal, Map<string | null, StreamSums>> };
 
 export class MinuteTotals {

@@ -1,11 +1,14 @@
-/** An exporter or a signal that a commit or a rollback removed is no loss. */
+/** Detects exporters and signals that a commit or a rollback removed, so that they are not reported as data loss. */
 import type { Topology } from "../data-flow/topology.ts";
 import type { StreamName } from "./minute-sums.ts";
 import { lossOf, type Stream } from "./watch-streams.ts";
 
 const RECHECK_MINUTES = 5;
 
-/** Whether to look the stream up in the configurations. One that has data is still running on some host. */
+/**
+ * Whether to check that the stream is still configured. A stream with data needs no check, because some host still runs
+ * it.
+ */
 export function mayBeRemoved(stream: Stream, before: readonly Stream[]): boolean {
   if (stream.quietMinutes === 0 || lossOf(stream) === undefined) return false;
   const isNew = !before.some((it) => it.series === stream.series && lossOf(it) !== undefined);

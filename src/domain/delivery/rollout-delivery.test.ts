@@ -22,6 +22,6 @@ it.each<[string, Partial<UpdatedHosts>[], string, object]>([
   ["a receiver that no longer gets data", [{ hadTrafficBefore: true }], "losing", { notReceiving: 1 }],
   ["a sender that moved", [{ hadTrafficBefore: true }, SENT], "delivering", { notReceiving: 1 }],
   ["hosts without reports", [{ isReporting: false, ...SENT }], "unproven", { unknown: 1 }],
-])("%s", (_, groups, verdict, hosts) => {
+])("summarizes the delivery of %s", (_, groups, verdict, hosts) => {
   expect(summarizeDelivery(groups.map((it) => ({ ...IDLE, ...it })))).toMatchObject({ verdict, hosts });
 });

@@ -1,11 +1,14 @@
-/** Whether the hosts that a rollout updated deliver data. This only informs: it holds and reverts nothing. */
+/**
+ * Whether the hosts that a rollout updated deliver data. The result is informational: it never holds or reverts a
+ * rollout.
+ */
 import { plural } from "../plural.ts";
 
 /** Worst first. */
 const DELIVERY_STATES = ["failing", "notSending", "notReceiving", "delivering", "idle", "unknown"] as const;
 type State = (typeof DELIVERY_STATES)[number];
 
-/** Hosts whose reports since their update agree in these facts. */
+/** A group of hosts whose reports since their update show the same facts. */
 export type UpdatedHosts = {
   count: number;
   /** The name of one of them. */
@@ -13,7 +16,7 @@ export type UpdatedHosts = {
   isReporting: boolean;
   hasSent: boolean;
   hasReceived: boolean;
-  /** An exporter has had data and sent none, since the latest report without such an exporter. */
+  /** True if an exporter has had data and sent none, and no later report shows that the host has recovered. */
   isStalled: boolean;
   isStalledAgain: boolean;
   /** The host had traffic until its update, and has been quiet for longer than is usual. */
@@ -48,7 +51,7 @@ const WORDS: Readonly<Record<State, string>> = {
   unknown: "without a recent flow report",
 };
 
-/** Undefined: no host is updated. */
+/** Undefined if no host has been updated. */
 export function summarizeDelivery(groups: readonly UpdatedHosts[]): RolloutDelivery | undefined {
   if (groups.length === 0) return undefined;
   const byState = Map.groupBy(groups, stateOf);
@@ -65,7 +68,10 @@ export function summarizeDelivery(groups: readonly UpdatedHosts[]): RolloutDeliv
 export const hasReports = (it: RolloutDelivery | undefined): it is RolloutDelivery =>
   it !== undefined && DELIVERY_STATES.some((state) => state !== "unknown" && it.hosts[state] > 0);
 
-/** Beside a host that delivers, a quiet one proves nothing: its senders may have moved, or its batch is not due yet. */
+/**
+ * Quiet hosts indicate a loss only if they outnumber the delivering ones: their senders may have moved, or a batch may
+ * not be due yet.
+ */
 function verdictOf({
   failing,
   notSending,

@@ -4,7 +4,7 @@ import { findLosses, observeMinute, type Stream } from "./watch-streams.ts";
 test.each([
   ["one of two hosts, whose reports cover slightly less of the minute", 59_000, 60_000, ["failing"]],
   ["one of three hosts", 60_000, 120_000, []],
-])("an exporter that stalls on %s", (_hosts, stalledMs, deliveringMs, kinds) => {
+])("decides whether an exporter is failing when it stalls on %s", (_hosts, stalledMs, deliveringMs, kinds) => {
   const sums = { signal: "logs", exporter: "otlp", items: 600, failed: 0, stalledMs, deliveringMs } as const;
   let streams: Stream[] = [];
   for (const minuteMs of [0, 60_000, 120_000, 180_000])

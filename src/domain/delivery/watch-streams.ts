@@ -7,25 +7,27 @@ import { keyOf, MINUTE_MS, OTHER, type MinuteSums, type StreamName, type StreamS
 
 const DAY_MINUTES = 1_440;
 export const WATCH = {
-  /** Exporters of a fleet that are watched and charted by name. One that has two signals counts twice. */
+  /**
+   * How many of a fleet's exporters are watched and charted by name. An exporter counts once for each of its signals.
+   */
   maxExporters: 20,
-  /** A report spans two minutes, so this takes three reports. */
+  /** One report overlaps two clock minutes, so four failing minutes take three reports. */
   failingMinutes: 4,
-  /** Silence means nothing until a stream has had traffic in this many minutes. */
+  /** A silence is never a loss until the stream has had traffic in this many minutes. */
   usualAfterMinutes: 15,
   minQuietMinutes: 5,
   /** A silence is unusual once it is this many times longer than the stream's usual pause. */
   pauseFactor: 4,
   /** Covers two weekends. */
   pauseKeptMs: 15 * DAY_MINUTES * MINUTE_MS,
-  /** A loss that has had no data for this long is taken as intended. */
+  /** A stream that stays silent for this long counts as intentionally stopped. */
   forgetMinutes: 7 * DAY_MINUTES,
-  /** An exporter gives its place to a new one after this long without data. */
+  /** When `maxExporters` is reached, a new exporter can replace one that has had no data for this long. */
   replaceAfterMs: 60 * MINUTE_MS,
 } as const;
 
 export type Stream = StreamName & {
-  /** Its number in the history. */
+  /** The stream's series number in the throughput history. */
   series: number;
   /** The latest minute with data. */
   usedMs: number;
@@ -33,14 +35,14 @@ export type Stream = StreamName & {
   quietMinutes: number;
   /** The three longest recent pauses, longest first. */
   pauses: { endMs: number; minutes: number }[];
-  /** Since the latest minute in which it delivered. */
+  /** The failing minutes since the stream last delivered. Null if it is not failing. */
   failing: { sinceMs: number; minutes: number } | null;
 };
 
 export const LOSS_KINDS = ["failing", "not_sending", "not_receiving"] as const;
 export type Loss = StreamName & { kind: (typeof LOSS_KINDS)[number]; sinceMs: number };
 
-/** A series number tells its signal, so history stays readable after its exporter's name is forgotten. */
+/** A series number encodes its signal, so history stays readable after its exporter's name is forgotten. */
 export const receivedSeries = (signal: Signal): number => SIGNALS.indexOf(signal);
 export const otherSeries = (signal: Signal): number => SIGNALS.length + SIGNALS.indexOf(signal);
 export const signalOfSeries = (series: number): Signal => SIGNALS[series % SIGNALS.length] ?? "traces";
@@ -67,7 +69,7 @@ export function observeMinute(streams: readonly Stream[], { minuteMs, streams: s
   return all;
 }
 
-/** Undefined: every place is in use. */
+/** Evicts the longest-idle exporter if the limit is reached. Undefined if none can be evicted. */
 function makeRoom(streams: readonly Stream[], nowMs: number): readonly Stream[] | undefined {
   const exporters = streams.filter(({ exporter }) => exporter !== null);
   if (exporters.length < WATCH.maxExporters) return streams;
@@ -77,7 +79,10 @@ function makeRoom(streams: readonly Stream[], nowMs: number): readonly Stream[] 
   return oldest && streams.filter((it) => it !== oldest);
 }
 
-/** Two hosts never cover exactly the same share of a minute. */
+/**
+ * A tolerance for comparing stalled and delivering time, because two hosts' reports never cover exactly the same share
+ * of a minute.
+ */
 const ALMOST_AS_MANY = 0.9;
 
 function observe(stream: Stream, sums: StreamSums | undefined, minuteMs: number): Stream {
@@ -115,7 +120,7 @@ export function lossOf(stream: Stream): Loss | undefined {
   return { kind: exporter === null ? "not_receiving" : "not_sending", signal, exporter, sinceMs: usedMs + MINUTE_MS };
 }
 
-/** An exporter that fell silent with its signal's receivers is no loss of its own. */
+/** An exporter that went silent together with its signal's receivers is not reported as a separate loss. */
 export function findLosses(streams: readonly Stream[]): Loss[] {
   const losses = streams.flatMap((it) => lossOf(it) ?? []);
   const isStarved = ({ kind, signal, sinceMs }: Loss): boolean =>

@@ -16,16 +16,19 @@ export type StoredConfig =
    * with a disk.
    */
   | { kind: "known"; epoch: string; generation: number; digest: string; keepUpTo?: number | undefined }
-  /** No disk has one. `epoch` is what the node remembers of its installation. */
+  /** No disk has a configuration. `epoch` is the installation that the depot belongs to, if known. */
   | { kind: "none"; epoch?: string | undefined; hasFiles: boolean }
-  /** There is one, but none that can be read (or two of different installations: then there is no epoch). */
+  /**
+   * A configuration exists but is unreadable. If disks have configurations of different installations, `epoch` is
+   * absent.
+   */
   | { kind: "unreadable"; path: string; epoch?: string | undefined };
 
 export type ProposedConfig = {
   epoch: string;
   generation: number;
   digest: string;
-  /** Identifies the list of held artifacts, where there is one. */
+  /** Identifies the list of pinned artifacts, if the configuration has one. */
   heldDigest?: string | undefined;
 };
 

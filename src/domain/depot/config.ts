@@ -10,15 +10,17 @@ export type DepotConfig = {
   sizes?: readonly number[];
   /** The artifacts that are protected from deletion (`pins.ts`). If absent, the pins do not change. */
   held?: readonly string[];
-  /** Artifacts that were held and are dropped on purpose. */
+  /** Pinned artifacts that this configuration removes on purpose. */
   released?: readonly string[];
 };
 
-/** Registered nodes that this one may copy from: origins of their read listeners, sent with each configuration. */
+/**
+ * The origins of the read listeners of the depots that this depot may copy from. They are sent with each configuration.
+ */
 export type Peers = readonly string[];
 
 const DIGEST = /^[0-9a-f]{64}$/;
 export const isDigest = (text: string): boolean => DIGEST.test(text);
 
-/** What the digest of a set is computed over: the same set gives the same text. */
+/** The canonical text of an artifact set, from which its digest is computed. */
 export const canonicalSet = (artifacts: readonly string[]): string => [...new Set(artifacts)].sort().join("\n");

@@ -15,8 +15,8 @@ test("copy states round-trip, at two bits each", () => {
 test.each<[string, Uint8Array, number]>([
   ["too short", new Uint8Array(1), 5],
   ["too long", new Uint8Array(2), 4],
-  ["a value that means nothing", Uint8Array.of(3), 1],
-  ["something about an artifact that nobody asked for", Uint8Array.of(0b100), 1],
+  ["an undefined value", Uint8Array.of(3), 1],
+  ["set beyond the last artifact", Uint8Array.of(0b100), 1],
 ])("bits that are %s are rejected", (_, bits, count) => {
   expect(unpackCopies(bits, count)).toBeUndefined();
 });
@@ -26,6 +26,6 @@ test.each([
   [1, 2, "some"],
   [2, 2, "all"],
   [1, 1, "all"],
-] as const)("%i of %i disks is %s", (disks, of, words) => {
+] as const)("a copy on %i of %i disks counts as %s", (disks, of, words) => {
   expect(copiesOn(disks, of)).toBe(words);
 });

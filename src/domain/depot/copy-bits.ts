@@ -13,7 +13,7 @@ export function packCopies(copies: readonly Copies[]): Uint8Array {
   return bits;
 }
 
-/** Undefined when these bits do not say something about exactly `count` artifacts. */
+/** Undefined unless `bits` is a valid encoding of exactly `count` artifacts. */
 export function unpackCopies(bits: Uint8Array, count: number): Copies[] | undefined {
   if (bits.length !== Math.ceil(count / 4)) return undefined;
   const copies: Copies[] = [];

@@ -27,50 +27,62 @@ const away = { answering: false, error: "depot_unreachable: gone", unansweredSin
 
 test.each<[string, NodeFacts, RegExp, RegExp, RegExp]>([
   [
-    "simply not there yet",
+    "it has not been sent yet",
     facts({}),
     /^depot-1 is online and is missing 1 artifact$/,
     /^not on this depot$/,
     new RegExp(`by T${1_000 + EXECUTION_EVERY_MS}`),
   ],
   [
-    "on its way",
+    "its transfer is in progress",
     facts({ execution: { running: true, endedAtMs: null } }, { work: { state: "pending", tries: 0, error: null } }),
     /is missing 1/,
     /not on this depot/,
     /transfer is in progress/,
   ],
   [
-    "failed",
+    "its transfer failed",
     facts({}, { work: { state: "failed", tries: 3, error: "it ended short" } }),
     /is missing 1/,
     /failed after 3 tries: it ended short/,
     /next replication run/,
   ],
-  ["no room", facts({ freeBytes: 99 }), /is missing 1/, /not have enough space/, /free up space/],
   [
-    "nobody has it",
+    "the depot has too little space",
+    facts({ freeBytes: 99 }),
+    /is missing 1/,
+    /not have enough space/,
+    /free up space/,
+  ],
+  [
+    "no other copy exists",
     facts({}, { elsewhere: 0 }),
     /is missing 1/,
     /no reachable depot or server/,
     /downloads it again|upload again/,
   ],
-  ["one disk of two", facts({}, { disks: 1 }), /is missing 1/, /on only 1 of/, /from another of its disks/],
   [
-    "it is away",
+    "only one of two disks has it",
+    facts({}, { disks: 1 }),
+    /is missing 1/,
+    /on only 1 of/,
+    /from another of its disks/,
+  ],
+  [
+    "the depot is unreachable",
     facts(away),
     /is unreachable since T5 \(depot_unreachable: gone\)/,
     /not on this depot/,
     /when it is back/,
   ],
   [
-    "it drains",
+    "the depot is draining",
     facts({ state: "draining" }),
     /is draining and is missing 1/,
     /not on this depot/,
     /no action: a draining depot/,
   ],
-])("%s", (_, node, says, why, next) => {
+])("explains a missing copy when %s", (_, node, says, why, next) => {
   const it = explainNode(node, (ms) => `T${ms}`);
   expect(it.says).toMatch(says);
   expect(it.copies[0]?.why).toMatch(why);

@@ -1,14 +1,14 @@
 /** Explains why copies are missing on a depot and what happens next. */
 
-/** An idle server asks its nodes this often (workflow `artifact-replication`, its watchdog). */
+/** The interval at which the watchdog of the `artifact-replication` workflow starts a run on an idle server. */
 export const EXECUTION_EVERY_MS = 5 * 60_000;
 
 export type MissingCopy = {
   sha256: string;
-  /** `otelcol 0.162.0 linux_amd64` of each artifact with these bytes. */
+  /** The names of the artifacts with this digest, such as `otelcol 0.162.0 linux_amd64`. */
   names: readonly string[];
   bytes: number;
-  /** Disks that have the artifact; fewer than the healthy ones. */
+  /** How many of the depot's disks have the artifact. Always fewer than its healthy disks. */
   disks: number;
   /** The number of other reachable depots with a copy. */
   elsewhere: number;
@@ -23,12 +23,12 @@ export type NodeFacts = {
   answeredAtMs: number | null;
   unansweredSinceMs: number | null;
   error: string | null;
-  /** Free space on the fullest disk. Null: unknown. */
+  /** Free space on the fullest disk. Null if unknown. */
   freeBytes: number | null;
   /** The total count, since `missing` may be truncated. */
   lacks: number;
   missing: readonly MissingCopy[];
-  /** The newest execution: still running, or when it ended. */
+  /** The latest replication run. */
   execution: { running: boolean; endedAtMs: number | null } | null;
 };
 export type NodeExplanation = {

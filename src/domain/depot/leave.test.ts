@@ -11,25 +11,31 @@ const stored = (it: Partial<StoredArtifact>): StoredArtifact => ({
 });
 
 test.each<[string, StoredArtifact[], number, number, object]>([
-  ["who has nothing may go", [], 3, 0, { safe: true }],
-  ["three others have it", [stored({ elsewhere: 3 })], 3, 5, { safe: true }],
-  ["two of many", [stored({ elsewhere: 2 })], 3, 5, { safe: false, rare: ["a"] }],
-  ["both of the two others that answer", [stored({ elsewhere: 2 })], 3, 2, { safe: true }],
-  ["nobody answers", [stored({})], 3, 0, { safe: false, lost: ["a"] }],
-  ["only one that does not answer has it", [stored({ otherwise: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
-  ["only the staging has it", [stored({ staged: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
+  ["it has no artifacts", [], 3, 0, { safe: true }],
+  ["three other depots have its artifact", [stored({ elsewhere: 3 })], 3, 5, { safe: true }],
+  ["only two of five other depots have its artifact", [stored({ elsewhere: 2 })], 3, 5, { safe: false, rare: ["a"] }],
+  ["both other reachable depots have its artifact", [stored({ elsewhere: 2 })], 3, 2, { safe: true }],
+  ["no other depot is reachable", [stored({})], 3, 0, { safe: false, lost: ["a"] }],
   [
-    "one of many is enough to stay",
+    "only an unreachable depot has another copy",
+    [stored({ otherwise: 1 })],
+    3,
+    2,
+    { safe: false, rare: ["a"], lost: [] },
+  ],
+  ["only a staging folder has another copy", [stored({ staged: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
+  [
+    "one of its artifacts has no other copy",
     [stored({ elsewhere: 3 }), stored({ sha256: "b" })],
     3,
     3,
     { safe: false, lost: ["b"] },
   ],
-])("%s", (_, all, minCopies, others, expected) => {
+])("decides whether a depot can be removed when %s", (_, all, minCopies, others, expected) => {
   expect(evaluateLeaving(all, minCopies, others)).toMatchObject(expected);
 });
 
-test("no node leaves with the last known copy, and each unsafe artifact is named once", () => {
+test("a depot with the last known copy cannot be removed, and each unsafe artifact is named once", () => {
   const some = fc.nat(4);
   const one = fc.record({ elsewhere: some, otherwise: some, staged: some });
   fc.assert(

@@ -4,11 +4,11 @@
  */
 export type StoredArtifact = {
   sha256: string;
-  /** Active nodes that answered and listed it, this one left out. */
+  /** The number of other active, reachable depots that listed the artifact. */
   elsewhere: number;
   /** Other depots whose copy does not count: they are unreachable, draining, or have not listed it yet. */
   otherwise: number;
-  /** Hosts whose staging has it. */
+  /** The number of workers whose staging folder has the artifact. */
   staged: number;
 };
 export type Leaving = {

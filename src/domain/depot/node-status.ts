@@ -51,7 +51,6 @@ export const nodeStatus = z.object({
 export type ScrubStatus = z.infer<typeof scrubStatus>;
 export type NodeStatus = z.infer<typeof nodeStatus>;
 
-/** The status as text. */
 export function describeNode(name: string, { config, problem, disks, transfers, scrub, findings }: NodeStatus): string {
   const { running, lightEndedAt, deepEndedAt, found } = scrub;
   return [

@@ -20,7 +20,10 @@ export type DeclaredPins = {
   released?: readonly string[] | undefined;
 };
 
-/** Held digests that this configuration would drop without saying so: a reason to refuse it. */
+/**
+ * The pinned digests that the configuration would drop without listing them in `released`. If there are any, it must be
+ * refused.
+ */
 export function droppedPins({ held }: Pins, { artifacts, released = [] }: DeclaredPins): string[] {
   const letGo = new Set(released);
   return held.filter((sha256) => !artifacts.has(sha256) && !letGo.has(sha256));

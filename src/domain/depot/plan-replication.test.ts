@@ -25,7 +25,7 @@ const text = ({ work, lost, missing }: ReplicationPlan): string =>
 describe("golden plans", () => {
   test.each<[string, Answering[], Wanted[], number]>([
     ["simple: two fresh artifacts on sixteen nodes", nodes(16), [staged("a"), staged("b")], 3],
-    ["dead-nodes: the same with five that do not answer", nodes(11), [staged("a"), staged("b")], 3],
+    ["dead-nodes: the same with five unreachable nodes", nodes(11), [staged("a"), staged("b")], 3],
     [
       "new-node: ten artifacts everywhere but on the new one",
       nodes(4),
@@ -35,17 +35,17 @@ describe("golden plans", () => {
     ["nothing: everything everywhere", nodes(3), [stored("a", ["n00", "n01", "n02"])], 3],
     ["few-nodes: fewer nodes than copies wanted", nodes(2), [staged("a")], 3],
     ["zones: a copy comes from its own zone", nodes(6, 2), [stored("a", ["n00", "n01"])], 3],
-    ["zones-fresh: puts go to as many zones as there are", nodes(9, 3), [staged("a")], 3],
+    ["zones-fresh: uploads go to different zones", nodes(9, 3), [staged("a")], 3],
     ["one-zone: the zone without a copy gets one first", nodes(8, 2), [stored("a", ["n00"])], 3],
     ["one-disk: a node with a copy on one of its disks heals itself", nodes(2), [stored("a", ["n00", "n01"])], 2],
     [
-      "draining: it serves and gets nothing",
+      "draining: a draining node is a source but receives nothing",
       [...nodes(3), { id: "old", zone: "z0", draining: true }],
       [stored("a", ["old"]), staged("b", ["n00"])],
       3,
     ],
     ["many-waves: fifty nodes", nodes(50), [staged("a")], 3],
-    ["lost: nobody has it", nodes(3), [stored("a", []), stored("b", ["n00"])], 3],
+    ["lost: an artifact without any copy is reported", nodes(3), [stored("a", []), stored("b", ["n00"])], 3],
     ["re-staged: enough copies exist, so nothing is put", nodes(4), [staged("a", ["n00", "n01", "n02"])], 3],
   ])("%s [R30][D32]", async (name, answering, wanted, minCopies) => {
     const plan = planReplication(answering, wanted, minCopies, seededChoose(7));
@@ -53,7 +53,7 @@ describe("golden plans", () => {
   });
 });
 
-test("a fresh artifact on fifty nodes: three puts, and nobody sends it more than six times", () => {
+test("a new artifact reaches fifty depots with three uploads, and no depot sends it more than six times", () => {
   const { work } = planReplication(nodes(50), [staged("a")], 3, seededChoose(1));
   const sends = Map.groupBy(
     work.filter(({ kind }) => kind === "copy"),
@@ -104,15 +104,15 @@ function checkArtifact(plan: ReplicationPlan, artifact: Wanted, all: Answering[]
   const work = plan.work.filter((w) => w.sha256 === artifact.sha256);
   const lost = artifact.heldBy.length === 0 && artifact.stagedAt.length === 0;
   expect(plan.lost.includes(artifact.sha256)).toBe(lost);
-  // afterwards every node has it, each got it once
+  // Every depot ends up with the artifact, and receives it at most once.
   const receivers = work.map((w) => w.node);
   expect(new Set(receivers).size).toBe(receivers.length);
   const should = all.filter((n) => n.draining !== true || artifact.heldBy.includes(n.id)).map((n) => n.id);
   if (!lost) expect([...receivers, ...artifact.heldBy].sort()).toEqual(should);
-  // the control plane sends no more than minCopies still lacks
+  // The server uploads only as many copies as are needed to reach minCopies.
   const puts = work.filter((w) => w.kind === "put").length;
   expect(puts).toBeLessThanOrEqual(Math.max(0, minCopies - artifact.heldBy.length));
-  // a source has it before it sends it, and sends at most once a wave
+  // A source must have the artifact before the wave in which it sends it.
   const since = new Map<string, number>(artifact.heldBy.map((id) => [id, -1]));
   const sends = new Map<string, number>();
   for (const w of work) {
@@ -123,7 +123,7 @@ function checkArtifact(plan: ReplicationPlan, artifact: Wanted, all: Answering[]
     since.set(w.node, w.kind === "put" ? -1 : w.wave);
   }
   const sources = artifact.heldBy.length + puts;
-  // no two puts into a zone while another, that gets one too, has none
+  // The uploads of a new artifact go to as many different zones as possible.
   const zoneOf = new Map(all.map((n) => [n.id, n.zone]));
   const zones = new Set(all.filter((n) => n.draining !== true).map((n) => n.zone));
   const covered = new Set(
@@ -139,11 +139,11 @@ describe("the next source of a copy whose source failed", () => {
   const near = { id: "near", zone: "a", sends: 5 };
   const far = { id: "far", zone: "b", sends: 0 };
   test.each([
-    ["the same zone first", [far, near], [], "near"],
-    ["then whoever sends least", [far, { ...far, id: "busy", sends: 3 }], [], "far"],
-    ["never one that failed", [far, near], ["near"], "far"],
-    ["never itself", [{ id: "me", zone: "a", sends: 0 }], [], undefined],
-    ["none left", [near], ["near"], undefined],
+    ["is in the same zone if possible", [far, near], [], "near"],
+    ["is otherwise the depot with the fewest transfers", [far, { ...far, id: "busy", sends: 3 }], [], "far"],
+    ["is never a depot that already failed", [far, near], ["near"], "far"],
+    ["is never the receiver itself", [{ id: "me", zone: "a", sends: 0 }], [], undefined],
+    ["is undefined if no candidate is left", [near], ["near"], undefined],
   ])("%s [D20]", (_, candidates, failed, expected) => {
     expect(nextSource(node, candidates, new Set(failed))).toBe(expected);
   });

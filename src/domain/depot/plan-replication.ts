@@ -1,16 +1,14 @@
 /**
- * Plans which depot gets which artifact in one replication run. Pure: facts in,
- * work out; `choose` is its only source of randomness.
+ * Plans which depot gets which artifact in one replication run. `choose` is the only source of randomness.
  *
- * - Only nodes that answered this execution get work; a node that did not is named, nothing else. One that is being
- *   drained serves what it has and gets nothing.
- * - An artifact with a staged copy is put to as many nodes as `minCopies` still lacks, in zones that lack it first;
- *   whoever else lacks it copies.
- * - A copy waits for its own source, not for all puts: sources are holders and whoever gets the artifact before, in
- *   doubling waves, so that no node sends one artifact more than ceil(log2(nodes / sources)) + 1 times.
- * - Sources of the same zone come first, then those with the fewest uploads; a zone without a copy gets one early.
- * - A node that has it on some of its disks only heals itself from there: nothing is sent to it.
- * - An artifact that nobody has, staged or stored, is lost, and said so.
+ * - Only depots that were reachable in this run get work. A draining depot is a source, but receives nothing.
+ * - A staged artifact is uploaded ("put") to as many depots as are needed to reach `minCopies`, starting with zones
+ *   that have no copy. All other depots copy it from each other.
+ * - A copy waits only for its own source. Receivers become sources in the next wave, so no depot sends one artifact
+ *   more than ceil(log2(depots / sources)) + 1 times.
+ * - Sources in the same zone come first, then sources with the fewest uploads. A zone without a copy gets one early.
+ * - A depot that has the artifact on only some of its disks repairs itself, so nothing is sent to it.
+ * - An artifact that is neither staged nor on a depot is reported as lost.
  */
 
 export type Node = { id: string; zone: string };
@@ -19,23 +17,26 @@ export type Answering = Node & { draining?: boolean };
 export type Wanted = {
   sha256: string;
   bytes: number;
-  /** Answering nodes that listed it. */
+  /** The reachable depots that listed the artifact. */
   heldBy: readonly string[];
-  /** Hosts of workers whose staging has it. */
+  /** The hosts of the workers whose staging folder has the artifact. */
   stagedAt: readonly string[];
 };
 export type Work =
   | { kind: "put"; node: string; sha256: string; bytes: number; source: string }
-  /** `wave` 0 copies from a node that held it before; `wave` n from one that gets it in wave n-1 or by a put. */
+  /**
+   * In wave 0, the source already has the artifact or gets it by a put. In later waves, it may get it in an earlier
+   * wave.
+   */
   | { kind: "copy"; node: string; sha256: string; bytes: number; source: string; wave: number };
 export type ReplicationPlan = {
   work: Work[];
-  /** Wanted artifacts without any copy that we can reach. */
+  /** Desired artifacts without a reachable copy. */
   lost: string[];
-  /** Copies that are to be made: per artifact, the nodes that should have it and lack it. */
+  /** The number of missing copies, over all artifacts and depots. */
   missing: number;
 };
-/** An index below `count`. */
+/** Returns a random index below `count`. */
 export type Choose = (count: number) => number;
 
 export function planReplication(
@@ -61,7 +62,7 @@ export function planReplication(
   return plan;
 }
 
-/** What a node is to send in this plan, so far. */
+/** The transfers assigned to each source so far, by depot ID. */
 type Uploads = Map<string, { count: number; bytes: number }>;
 
 function planArtifact(
@@ -92,14 +93,16 @@ function planArtifact(
   return work;
 }
 
-/** The same nodes, one of each zone that `holders` lack first, as long as there are such zones. */
+/** Reorders `nodes`, so that one node from each zone without a copy comes first. */
 function spread(nodes: readonly Node[], holders: readonly Node[]): Node[] {
   const covered = new Set(holders.map((node) => node.zone));
   const fresh = nodes.filter((node) => !covered.has(node.zone) && covered.add(node.zone));
   return [...fresh, ...nodes.filter((node) => !fresh.includes(node))];
 }
 
-/** One wave: as many pairs as there are sources or receivers. Pairs within a zone first, then zones that have no copy. */
+/**
+ * Pairs sources with receivers for one wave. Pairs within a zone come first, then receivers in zones without a copy.
+ */
 function pairOff(
   sources: readonly Node[],
   receivers: readonly Node[],

@@ -9,12 +9,12 @@ const after = (light: number | undefined, deep: number | undefined): ScrubHistor
 });
 
 test.each<[string, ScrubHistory, number, ReturnType<typeof dueScrub>]>([
-  ["a new node reads everything", NO_SCRUBS, 0, "deep"],
-  ["nothing within a day", after(0, 0), DAY - 1, undefined],
-  ["sizes after a day", after(0, 0), DAY, "light"],
-  ["bytes after a week", after(6 * DAY, 0), 7 * DAY, "deep"],
+  ["a new depot starts with a deep scrub", NO_SCRUBS, 0, "deep"],
+  ["no scrub is due within a day", after(0, 0), DAY - 1, undefined],
+  ["a light scrub is due after a day", after(0, 0), DAY, "light"],
+  ["a deep scrub is due after a week", after(6 * DAY, 0), 7 * DAY, "deep"],
   ["a clock set back an hour changes nothing", after(2 * DAY, 2 * DAY), 2 * DAY - 3_600_000, undefined],
-  ["a clock set back a year", after(366 * DAY, 366 * DAY), 1 * DAY, "deep"],
+  ["a deep scrub is due if the clock is set back a year", after(366 * DAY, 366 * DAY), 1 * DAY, "deep"],
 ])("%s", (_, history, nowMs, expected) => {
   expect(dueScrub(history, nowMs, EVERY)).toBe(expected);
 });

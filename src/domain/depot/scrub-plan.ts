@@ -5,7 +5,7 @@
 export const SCRUB_KINDS = ["light", "deep"] as const;
 export type ScrubKind = (typeof SCRUB_KINDS)[number];
 
-/** What a node remembers of its scrubs. Times are of the wall clock, in milliseconds. */
+/** A depot's record of its scrubs. Times are wall-clock milliseconds. */
 export type ScrubHistory = {
   endedAtMs: Readonly<Record<ScrubKind, number | undefined>>;
   /** The unfinished scrub, which resumes after the digest `after`. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { afterChunk, EMPTY_WINDOW, type TransferWindow } from "./slow-transfer.ts";
 
 const floor = { windowMs: 1_000, minBytes: 100 };
-/** How many pieces go before it is too slow; undefined: it never is. */
+/** The number of chunks after which the transfer counts as too slow, or undefined if it never does. */
 function piecesUntilCut(bytes: number, waitedMs: number): number | undefined {
   let at: TransferWindow | undefined = EMPTY_WINDOW;
   for (let i = 1; i <= 1_000; i++) if ((at = afterChunk(at, waitedMs, bytes, floor)) === undefined) return i;
@@ -10,9 +10,9 @@ function piecesUntilCut(bytes: number, waitedMs: number): number | undefined {
 }
 
 test.each([
-  ["a byte each 11 ms is a trickle, seen after the window", 1, 11, 91],
-  ["exactly the floor is enough", 1, 10, undefined],
-  ["one silence, then a byte", 1, 5_000, 1],
-  ["a large piece after a long wait is enough", 100, 5_000, undefined],
-  ["no waiting is no trickle, however small the pieces", 1, 0, undefined],
+  ["one byte every 11 ms is too slow, which is detected at the end of the window", 1, 11, 91],
+  ["a transfer at exactly the minimum rate is not too slow", 1, 10, undefined],
+  ["one byte after a long wait is too slow", 1, 5_000, 1],
+  ["a large chunk after a long wait is not too slow", 100, 5_000, undefined],
+  ["small chunks without any wait are not too slow", 1, 0, undefined],
 ])("%s", (_, bytes, waitedMs, expected) => expect(piecesUntilCut(bytes, waitedMs)).toBe(expected));

@@ -5,7 +5,7 @@ import { charge, newBucket, sliceOf, take, type Bucket } from "./token-bucket.ts
 type Sent = { atMs: number; bytes: number };
 const within = (sent: readonly Sent[], fromMs: number, toMs: number): number =>
   sent.reduce((sum, { atMs, bytes }) => sum + (atMs >= fromMs && atMs < toMs ? bytes : 0), 0);
-/** The most of any second that begins with a piece. Pieces come in the order of their times. */
+/** The most bytes sent in any one-second window. `sent` must be sorted by time. */
 function peak(sent: readonly Sent[]): number {
   let [most, sum, from] = [0, 0, 0];
   for (const { atMs, bytes } of sent) {
@@ -16,7 +16,10 @@ function peak(sent: readonly Sent[]): number {
   return most;
 }
 
-/** Readers that always want more, each woken so late as the list says; install traffic is charged on its way. */
+/**
+ * Simulates readers that always want more data. `late` is the delay of each wake-up in ms, and `installRate` adds
+ * priority traffic.
+ */
 function saturate(
   rate: number,
   readers: number,

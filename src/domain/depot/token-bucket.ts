@@ -4,13 +4,13 @@
  * others by at most a second.
  */
 export const TRANSFER_CLASSES = ["install", "replicate"] as const;
-/** Downloads of hosts go first; copies for other nodes wait. */
+/** Downloads by hosts (`install`) have priority over copies to other depots (`replicate`). */
 export type TransferClass = (typeof TRANSFER_CLASSES)[number];
 
 /** `rate` is in bytes per second. `tokens` is in bytes, and negative while callers wait. Times are monotonic, in ms. */
 export type Bucket = { readonly rate: number; readonly tokens: number; readonly atMs: number };
 
-/** What may be caught up after a pause of the process or of the source. */
+/** How many seconds of unused bandwidth can be saved up, to catch up after a pause of the process or the source. */
 const BURST_S = 0.25;
 const MAX_PUSH_S = 1;
 const SLICE_S = 0.1;

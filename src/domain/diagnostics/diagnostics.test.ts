@@ -13,12 +13,12 @@ describe("the references of a configuration", () => {
     ["$${env:A} $$${env:B} $C ${1}", ["env:B"]],
     ["${file:${env:DIR}/key}", ["env:DIR"]],
     ["${https://example.com/a} ${yaml:a: b}", []],
-  ])("%s", (value, expected) => {
+  ])("are extracted from %s", (value, expected) => {
     expect(referencesOf({ "${env:KEY}": [{ value }, 1, null] })).toEqual(expected);
   });
 });
 
-describe("the reference gate", () => {
+describe("the reference check", () => {
   const report = { variables: ["A"], afterReload: ["B"], readableFiles: ["/a"], missingFiles: ["/b"] };
   const [answered, silent] = [
     { ageMs: 1, isAnswered: true },
@@ -36,7 +36,7 @@ describe("the reference gate", () => {
     ["env:C", { request: silent }, "wait"],
     ["env:C", { request: silent, isNewContainer: true }, "refuse"],
     ["env:C", { request: silent, isNewContainer: true, report: null }, "send"],
-  ])("%s with %j: %s", (reference, facts, expected) => {
+  ])("for %s with the facts %j, decides to %s", (reference, facts, expected) => {
     const usual = { added: [reference], restarts: false, isNewContainer: false, report, request: null };
     expect(decideReferences({ ...usual, ...facts }).do).toBe(expected);
   });
@@ -71,7 +71,7 @@ describe("the redaction of a log line", () => {
     ["sent Bearer abcdefgh", "sent Bearer [masked]"],
     ["got 9f8e7d6c5b4a39281706f5e4d3c2b1a0", "got [masked]"],
     ["a\u001B[2Jb\0c", "a [2Jb c"],
-  ])("%j", (line, expected) => expect(redact(line)).toBe(expected));
+  ])("removes secrets and control characters from %j", (line, expected) => expect(redact(line)).toBe(expected));
 
   it("keeps what explains an error", () => {
     const line =
@@ -116,7 +116,7 @@ describe("log lines", () => {
     expect(kept).toHaveLength(LIMITS.keptLines);
   });
 
-  it("are bounded, and the newest stay", () => {
+  it("are limited in total size, and the newest are kept", () => {
     const all = Array.from({ length: 500 }, (_, n) => line("x".repeat(2_000), n));
     expect(withinLimit(all)).toEqual(all.slice(-50));
   });
@@ -132,7 +132,7 @@ it.each([
   expect(createRedactor(secretsOfEnvironment({ A }))(`/in/${written}/v1`)).toBe("/in/${env:A}/v1");
 });
 
-it("lines that may have a forgotten value are withheld, with a warning", () => {
+it("lines that may contain a secret that is no longer known are left out, with a warning", () => {
   const lines = [null, 1, 2].map((atMs): LogLine => ({ source: "collector", atMs, text: "" }));
   expect(redactableSince({ lines, warnings: [] }, 0)).toEqual({ lines, warnings: [] });
   expect(redactableSince({ lines, warnings: [] }, 2)).toMatchObject({ lines: [{ atMs: 2 }], warnings: { length: 1 } });

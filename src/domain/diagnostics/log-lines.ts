@@ -64,7 +64,10 @@ export function explaining(lines: readonly LogLine[], fromMs: number): LogLine[]
 
 type ReadLines = { lines: LogLine[]; warnings: string[] };
 
-/** A line without a time may be older than `sinceMs`. */
+/**
+ * Drops the lines before `sinceMs`, whose secrets may no longer be known. Lines without a time are dropped too, because
+ * they may be older.
+ */
 export function redactableSince(read: ReadLines, sinceMs: number): ReadLines {
   const lines = read.lines.filter(({ atMs }) => (atMs ?? 0) >= sinceMs);
   if (lines.length === read.lines.length) return read;

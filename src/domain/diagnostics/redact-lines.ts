@@ -47,7 +47,10 @@ export function createRedactor(secrets: Iterable<Secret>): (line: string) => str
   };
 }
 
-/** Each encoder, and each part of a URL, escapes another set of characters. So any of them may be escaped or not. */
+/**
+ * Matches each special character of `value` both escaped and unescaped, because encoders and URL parts escape different
+ * characters.
+ */
 function finderOf(value: string): (line: string) => string[] {
   const words = value.split(SPECIAL);
   let pattern: RegExp | undefined;
@@ -76,6 +79,6 @@ function replaceEach(text: string, [value, ...rest]: readonly string[], shownAs:
     .join(shownAs.get(value));
 }
 
-/** Drops the word that is cut, which may no longer have the form of a secret. */
+/** Truncates at a word boundary, because part of a secret might not be recognized and masked. */
 const shortened = (text: string): string =>
   text.length <= LIMITS.lineChars ? text : `${text.slice(0, text.lastIndexOf(" ", LIMITS.lineChars - 2) + 1)}…`;

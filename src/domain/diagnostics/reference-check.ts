@@ -3,12 +3,12 @@ import type { Intent } from "../rollout/blockers.ts";
 import { asWritten, filesOf, stateOf, unresolvedOf, type AddedReferences, type ReferenceState } from "./references.ts";
 import type { ReferenceReport } from "./wire.ts";
 
-/** A return to an earlier state is never checked. */
+/** Reverts and rollbacks skip the reference check. */
 export const isChecked = (direction: string, intent: Intent): boolean =>
   direction === "forward" && intent !== "revert" && intent !== "rollback";
 
 export type ReferenceFacts = AddedReferences & {
-  /** A container that serves nothing until it has its first configuration. */
+  /** True for a container that serves nothing until it has its first configuration. */
   isNewContainer: boolean;
   /** The updater's latest report, which includes its answer. */
   report: ReferenceReport | null;

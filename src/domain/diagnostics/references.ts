@@ -6,7 +6,10 @@ import type { ReferenceReport } from "./wire.ts";
 const EXPRESSION =
   /\$\$|\$\{(?:env:)?\w+:-(?:[^{}]|\{[^{}]*\})*\}|\$\{(?:env:)?([A-Za-z_]\w*)\}|\$\{file:([^${}\p{Cc}]+)\}/gu;
 
-/** `config` is parsed YAML. Sorted, each once. Of nested references, only the innermost can be checked. */
+/**
+ * The sorted, unique references in `config`, which is parsed YAML. For nested references, only the innermost one is
+ * returned.
+ */
 export const referencesOf = (config: unknown): string[] => [...new Set(collect(config))].toSorted();
 
 function collect(value: unknown): string[] {

@@ -19,7 +19,7 @@ const names = (max: number) => z.array(z.string().max(LIMITS.nameChars)).max(max
 const text = z.string().max(LIMITS.lineChars);
 
 const referenceReport = z.object({
-  /** The names in the collector's environment. Null: unknown. */
+  /** The variable names in the collector's environment. Null if unknown. */
   variables: names(LIMITS.variables).nullable(),
   /** The names that a restart of the supervisor would add. */
   afterReload: names(LIMITS.variables),
@@ -27,7 +27,7 @@ const referenceReport = z.object({
   missingFiles: names(LIMITS.files),
   /** Names whose value is blank. They are not in `variables`. */
   emptyVariables: names(LIMITS.variables).optional(),
-  /** Those of `missingFiles` that the collector's account is not permitted to open. */
+  /** The subset of `missingFiles` that the collector's account is not permitted to open. */
   unreadableFiles: names(LIMITS.files).optional(),
 });
 export type ReferenceReport = z.output<typeof referenceReport>;

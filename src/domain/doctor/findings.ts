@@ -21,7 +21,7 @@ export function redact(finding: Finding, secrets: readonly string[]): Finding {
   return { ...finding, detail: detail.slice(0, MAX_DETAIL) };
 }
 
-/** A secret may be a URL with a password, or hold several values during a rotation. */
+/** A secret may be a URL with a password, or contain several values during a rotation. */
 function partsOf(secret: string): string[] {
   const url = URL.parse(secret);
   const password = url?.password || (url?.searchParams.get("password") ?? "");

@@ -10,7 +10,7 @@ import {
   whyNotLaunchable,
 } from "./awx.ts";
 
-test.each(["web-01", "web-01.example.com", "WEB_01", "10.0.0.7", "a"])("%s is a host's name", (name) => {
+test.each(["web-01", "web-01.example.com", "WEB_01", "10.0.0.7", "a"])("accepts %s as a plain host name", (name) => {
   expect(isPlainHostName(name)).toBe(true);
 });
 
@@ -34,11 +34,11 @@ test.each([
   "",
   "::1",
   "x".repeat(254),
-])("%j could mean more to Ansible than one host", (name) => {
+])("rejects %j, which is not a plain host name for Ansible", (name) => {
   expect(isPlainHostName(name)).toBe(false);
 });
 
-test("variables of the server win over those of Git", () => {
+test("the server's variables override those from Git", () => {
   const vars = extraVarsOf({
     job: "j",
     fleet: "edge",
@@ -79,7 +79,7 @@ describe("hosts of a job that ended", () => {
     ["failed", true, ["b", "c"]],
     ["failed", false, ["b"]],
     ["broken", true, ["a", "b", "c"]],
-  ] as const)("%s, results complete: %s", (verdict, isComplete, failed) => {
+  ] as const)("lists the failed hosts for the verdict %s (results complete: %s)", (verdict, isComplete, failed) => {
     expect(failedHosts(verdict, ["a", "b", "c"], { summaries, isComplete }).map(({ host }) => host)).toEqual(failed);
   });
 
@@ -87,7 +87,7 @@ describe("hosts of a job that ended", () => {
     [["a", "c"], false, true],
     [["a", "c"], true, false],
     [["a", "b"], false, false],
-  ])("%j, results complete: %s, are waited for: %s", (hosts, isComplete, isPending) => {
+  ])("for the hosts %j (results complete: %s), results are pending: %s", (hosts, isComplete, isPending) => {
     expect(areResultsPending(hosts, { summaries, isComplete })).toBe(isPending);
   });
 });
@@ -111,7 +111,7 @@ test.each([
   ["awx", "workflow_job", "#/jobs/workflow"],
   ["gateway", "job", "execution/jobs/playbook"],
   ["gateway", "workflow_job", "execution/jobs/workflow"],
-] as const)("the page of a job: %s, %s", (api, kind, path) => {
+] as const)("builds the URL of a job's page for the API %s and the kind %s", (api, kind, path) => {
   expect(jobPage("https://awx.example.com/x/", { api, kind, id: "7" })).toBe(
     `https://awx.example.com/x/${path}/7/output`,
   );

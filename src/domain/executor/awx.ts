@@ -12,7 +12,7 @@ export type LaunchFacts = {
   distribution: string;
   version: string;
   hosts: readonly string[];
-  /** The verified archives of the version, by platform: what a play may install, and nothing else. */
+  /** The verified archives of the version, by platform. A playbook may install only these. */
   archives: readonly { os: string; arch: string; fileName: string; sha256: string }[];
   params: Record<string, unknown>;
   /** From the Executor object. The server's own variables take precedence. */
@@ -58,7 +58,10 @@ export type Template = {
   asksVariables: boolean;
 };
 
-/** Why a template may not be launched; undefined: it may. Without its limit it would run on every host of its inventory. */
+/**
+ * Why a template must not be launched, or undefined if it can be. A template that ignores the host limit would run on
+ * its whole inventory.
+ */
 export function whyNotLaunchable(template: Template, name: string): string | undefined {
   const { asksLimit, asksVariables, inventory } = template;
   if (!asksLimit) return `job template ${name} ignores the host limit; enable "Prompt on launch" for Limit`;
@@ -67,7 +70,10 @@ export function whyNotLaunchable(template: Template, name: string): string | und
   return undefined;
 }
 
-/** `going`: still running. `done`: the collectors' reports decide the result. `broken`: the job failed. */
+/**
+ * `going`: still running. `done`: the collectors' reports decide the result. `failed`: the job failed, maybe only on
+ * some hosts. `broken`: the job had an error or was canceled, which fails every host.
+ */
 export type JobVerdict = "going" | "done" | "failed" | "broken";
 const VERDICTS: Readonly<Record<string, JobVerdict>> = {
   new: "going",

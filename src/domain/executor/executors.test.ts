@@ -20,11 +20,11 @@ const OBJECTS = [object("Executor", "awx", AWX), object("Executor", "hook", HOOK
 
 test.each<[string, object, string]>([
   ["no executor", {}, "updater"],
-  ["the built-in one by its name, without an object", { executor: "updater" }, "updater"],
+  ["the built-in executor, which needs no object", { executor: "updater" }, "updater"],
   ["AWX", { executor: "awx" }, "job"],
   ["a webhook", { executor: "hook" }, "job"],
-  ["one that Git does not have is nobody, never the updater", { executor: "gone" }, "none"],
-])("a fleet with %s [V41]", (_name, update, kind) => {
+  ["an executor that is missing from Git, without falling back to the updater", { executor: "gone" }, "none"],
+])("selects the kind of executor for a fleet with %s [V41]", (_name, update, kind) => {
   expect(carrierOf(executorOf(OBJECTS, fleet(update))).kind).toBe(kind);
 });
 
@@ -42,7 +42,7 @@ test("an executor's secret is an environment variable or a file", () => {
   expect(nameOf("hook")).toEqual({ kind: "file", name: "/s" });
 });
 
-test("a request names target, attempt and direction, and is the same at every try", () => {
+test("a webhook request identifies the target, attempt and direction, and is identical on every retry", () => {
   const facts = {
     fleet: "edge",
     n: 3,

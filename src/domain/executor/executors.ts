@@ -1,6 +1,6 @@
 /**
- * Which executor installs versions on a fleet's hosts (docs/guides/executors.md). The differences from the updater are
- * tables by type, so a new type does not compile until it has every entry.
+ * Which executor installs versions on a fleet's hosts (docs/guides/executors.md). Behavior that depends on the executor
+ * type is kept in exhaustive tables, so a new type does not compile until it has every entry.
  */
 import { durationMs } from "../gitops/duration.ts";
 import type { Executor, Fleet, GitObject } from "../gitops/kinds.ts";
@@ -10,7 +10,7 @@ export type ExecutorType = ExecutorSpec["type"];
 export type AwxSpec = NonNullable<ExecutorSpec["awx"]>;
 export type WebhookSpec = NonNullable<ExecutorSpec["webhook"]>;
 
-/** The executor that a fleet names. `spec` null: the applied revision has none of this name. */
+/** The executor that a fleet names. `spec` is null if the applied revision has no Executor with that name. */
 export type FleetExecutor = { name: string; spec: ExecutorSpec | null; params: Record<string, unknown> };
 /** The default executor. */
 export const UPDATER: FleetExecutor = { name: "updater", spec: { type: "updater" }, params: {} };
@@ -22,7 +22,7 @@ export function executorOf(objects: readonly GitObject[], { spec: { update } }: 
   return namedExecutor({ name, spec: found?.spec ?? null, params });
 }
 
-/** `spec`: of the Executor that the revision has by this name. The built-in one needs none. */
+/** Falls back to the built-in updater if the name is `updater` and the revision has no Executor with that name. */
 export const namedExecutor = (it: FleetExecutor): FleetExecutor =>
   it.spec === null && it.name === UPDATER.name ? { ...UPDATER, params: it.params } : it;
 
@@ -37,7 +37,7 @@ export type Carrier =
 export type CarrierKind = Carrier["kind"];
 export type JobSpec = { type: "awx"; awx: AwxSpec } | { type: "webhook"; webhook: WebhookSpec };
 
-/** Covers every type, so that no other executor falls back to the updater. */
+/** A missing or incomplete executor yields `none`. It must never fall back to the updater. */
 export function carrierOf(executor: FleetExecutor): Carrier {
   const { name, spec } = executor;
   if (spec === null) return { kind: "none", because: `the repository has no Executor ${name}` };
@@ -47,32 +47,31 @@ export function carrierOf(executor: FleetExecutor): Carrier {
   return { kind: "job", executor, job };
 }
 
-/** Null: not an executor with jobs, or its own section is missing. */
+/** Null if the executor's type runs no jobs, or if the section for its type is missing. */
 export function jobSpecOf({ type, awx, webhook }: ExecutorSpec): JobSpec | null {
   if (type === "awx") return awx === undefined ? null : { type, awx };
   if (type === "webhook") return webhook === undefined ? null : { type, webhook };
   return null;
 }
 
-/** Only an offer to the updater needs one that is linked and connected. */
+/** Whether the host needs a linked, connected updater. */
 export const NEEDS_UPDATER: Record<CarrierKind, boolean> = { updater: true, job: false, none: false };
 
 const DEFAULTS = { awxPoll: "10s", awxTimeout: "1h", webhookTimeout: "10s", webhookRetries: 5 } as const;
 
-/** Times of an AWX executor, in ms. */
 export const awxTimes = ({ pollInterval, timeout }: AwxSpec): { pollMs: number; timeoutMs: number } => ({
   pollMs: durationMs(pollInterval ?? DEFAULTS.awxPoll),
   timeoutMs: durationMs(timeout ?? DEFAULTS.awxTimeout),
 });
 
-/** How long one request of a webhook may take, and how often it is made at most. */
+/** The timeout of one webhook request, and the maximum number of tries including the first. */
 export const webhookLimits = ({ timeout, retries }: WebhookSpec): { timeoutMs: number; mostTries: number } => ({
   timeoutMs: durationMs(timeout ?? DEFAULTS.webhookTimeout),
   mostTries: (retries ?? DEFAULTS.webhookRetries) + 1,
 });
 
 export type SecretName = { kind: "env" | "file"; name: string };
-/** The secret that a job needs. The schema asks for exactly one of the two names. */
+/** The secret that a job needs. The schema requires either a variable or a file, but not both. */
 export function secretNameOf(job: JobSpec): SecretName {
   const [env, file] =
     job.type === "awx" ? [job.awx.tokenEnv, job.awx.tokenFile] : [job.webhook.secretEnv, job.webhook.secretFile];

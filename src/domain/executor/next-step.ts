@@ -11,7 +11,7 @@ export type JobFacts = {
   /** The job is cancelled if it runs past this time. */
   deadlineMs: number | null;
   cancelledMs: number | null;
-  /** It has ended in AWX, and only its results per host are missing. */
+  /** True if the job has ended in AWX, but its per-host results have not arrived yet. */
   awaitsResults: boolean;
   /** The earliest time of the next retry or poll. */
   nextMs: number | null;
@@ -19,7 +19,7 @@ export type JobFacts = {
   tries: number;
 };
 export type TargetFacts = {
-  /** Its offer is open, and its host does not report the version yet. */
+  /** True if the target's offer is open and its host does not report the version yet. */
   isNeeded: boolean;
   isWithdrawn: boolean;
 };
@@ -34,7 +34,7 @@ export type Step =
   | { do: "over" }
   | { do: "wait"; untilMs: number };
 
-/** `graceMs`: how long a request that launches may be on its way. */
+/** `graceMs` is how long a launch request can be in transit. */
 export function nextStep(job: JobFacts, targets: readonly TargetFacts[], nowMs: number, graceMs: number): Step {
   const isNeeded = targets.some((one) => one.isNeeded);
   const isDue = job.nextMs === null || nowMs >= job.nextMs;
@@ -53,7 +53,10 @@ export function nextStep(job: JobFacts, targets: readonly TargetFacts[], nowMs: 
   return isDue ? { do: "look" } : wait;
 }
 
-/** An executor that does not answer for a day after its job should have ended is asked no more. */
+/**
+ * True a day after a running job's deadline or an unconfirmed launch, so that an unreachable executor is not polled
+ * forever.
+ */
 const isGivenUp = ({ state, deadlineMs, launchedMs }: JobFacts, nowMs: number): boolean => {
   const fromMs = state === "running" ? deadlineMs : state === "launching" ? launchedMs : null;
   return fromMs !== null && nowMs >= fromMs + GIVE_UP_MS;
@@ -75,7 +78,7 @@ const FIRST_MS = 5_000;
 const LONGEST_MS = 60_000;
 const MOST_PATIENCE_MS = 300_000;
 
-/** After the `tries`th failure (1 is the first); `askedMs`: what the other side asked for. */
+/** The backoff after `tries` consecutive failures. `askedMs` is the delay that the executor requested, if any. */
 export function executorDelayMs(tries: number, askedMs: number | null): number {
   const ours = backoffDelayMs(tries - 1, { firstMs: FIRST_MS, maxMs: LONGEST_MS });
   return askedMs === null ? ours : Math.min(MOST_PATIENCE_MS, Math.max(ours, askedMs));

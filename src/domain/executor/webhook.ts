@@ -22,7 +22,7 @@ type Key = Pick<WebhookFacts, "fleet" | "n" | "host" | "attempt" | "direction">;
 export const webhookKey = ({ fleet, n, host, attempt, direction }: Key): string =>
   `${fleet}/${n}/${host}/${attempt}/${direction}`;
 
-/** Fields are added, never changed or taken away, within one version. */
+/** Within one version, fields may be added, but never changed or removed. */
 const BODY_VERSION = 1;
 
 export const webhookBodyOf = (it: WebhookFacts): string =>

@@ -1,4 +1,7 @@
-/** Which controls an operator is advised to use. Every channel takes them from here, and `checkControl` must accept each. */
+/**
+ * The single source of the controls that are recommended to an operator. Only controls that `checkControl` accepts are
+ * recommended.
+ */
 import { checkControl, type ControlName, type ControlView } from "../rollout/check-control.ts";
 import { heldBy, isHeld } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
@@ -6,17 +9,17 @@ import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.
 /** Whether the rollout accepts this control now. */
 export type May = (control: ControlName) => boolean;
 
-/** As if a user sent the control to the API, with a reason. */
+/** Checks each control as if a user had sent it to the API with a reason. */
 export const mayOf =
   (view: ControlView): May =>
   (control) =>
     checkControl(view, { control, principal: "", reason: "advised", via: "api" }).do === "apply";
 
-/** The recommended controls for a rollout that waits for an operator. Empty: it needs none. */
+/** The recommended controls for a rollout that waits for an operator. Empty if the rollout needs no action. */
 export const adviseControls = (view: ControlView): ControlName[] => candidatesOf(view).filter(mayOf(view));
 
 function candidatesOf({ state, holds, ending, waiting, isRevert }: ControlView): ControlName[] {
-  // A host that failed at a revert still has the change. Without such a host, the retry is not accepted.
+  // A host whose revert failed still has the change. If there is no such host, `checkControl` rejects the retry.
   if (state === "succeeded" && isRevert === true) return ["retry"];
   if (isFinalState(state)) return (HELD_STATES as readonly RolloutState[]).includes(state) ? ["retry"] : [];
   if (ending === "rollback")
@@ -28,7 +31,7 @@ function candidatesOf({ state, holds, ending, waiting, isRevert }: ControlView):
   return [...(holds.analysis === undefined ? [] : (["retry"] as const)), "resume", "abort", "rollback"];
 }
 
-/** What speaks for or against the change. */
+/** The evidence that decides which control is recommended first for a paused rollout. */
 export type Signs = { failures: number; hasFailedCheck: boolean; isBackendDown: boolean; lacksLeader: boolean };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
 export type Advice = { controls: ControlName[]; primary: ControlName | null };
@@ -61,6 +64,6 @@ function whilePaused({ kind, ending, holds }: ControlView, signs: Signs): Contro
   return signs.lacksLeader ? ["resume", "promote"] : ["resume"];
 }
 
-/** `a, b or c`. */
+/** Joins the choices as `a, b or c`. */
 export const oneOf = (choices: readonly string[]): string =>
   choices.length < 2 ? choices.join("") : `${choices.slice(0, -1).join(", ")} or ${choices.at(-1) ?? ""}`;

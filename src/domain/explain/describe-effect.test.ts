@@ -40,7 +40,7 @@ describe("effects of controls", () => {
       "abort",
       "Cancels 2169 pending hosts. Of 37 hosts in progress, up to 16 stop before installing; the rest finish. 179 updated hosts keep the change.",
     ],
-  ])("of %s are the rule, then the numbers", (control, numbers) => {
+  ])("of %s state the general rule, followed by the host counts", (control, numbers) => {
     expect(describeEffect(control, facts, CHANGE)).toBe(`${CONTROL_EFFECTS[control]} ${numbers}`);
   });
   it("leave out groups without hosts", () => {

@@ -7,17 +7,17 @@ import { type ControlView, CONTROL_EFFECTS, type ControlName, retriesRollback } 
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
 
-/** Targets by their current attempt. */
+/** Each target is counted once, by its current attempt. */
 export type EffectFacts = {
   counts: PhaseCounts;
   holds: Holds;
-  /** Name of the wave that waits for an approval, and how many targets it would take at most; null: none waits. */
+  /** The wave that waits for approval, with its maximum number of targets. Null if no wave is waiting. */
   waiting: { name: string; expected: number } | null;
-  /** What `retry` would try again. */
+  /** The number of hosts that `retry` would try again. */
   unsuccessful: number;
-  /** When the last backoff of those hosts ends, RFC 3339. Null: none is in backoff. */
+  /** When the last backoff of those hosts ends, in RFC 3339. Null if no host is in backoff. */
   retryFrom: string | null;
-  /** What `rollback` would bring back. */
+  /** The number of hosts that `rollback` would roll back. */
   updated: number;
   /** Updated hosts that the server cannot roll back. */
   noWayBack: number;

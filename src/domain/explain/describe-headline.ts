@@ -1,4 +1,7 @@
-/** The first words of a stopped rollout: what happened to which host. They reach notifications, so they quote no host's error. */
+/**
+ * The headline of a stopped rollout: what happened to which host. It is sent in notifications, so it never quotes a
+ * host's error.
+ */
 import type { FailureClass } from "../brand.ts";
 
 export type FailedHost = {
@@ -38,5 +41,5 @@ export function describeHeadline({
   return `${isCanary ? "Canary" : "Host"} ${printableName(hostName)} ${what}${end}`;
 }
 
-/** A host chooses its own name. */
+/** Truncates and sanitizes a host name, which is untrusted because the host reports it. */
 export const printableName = (hostName: string): string => hostName.slice(0, MAX_NAME_CHARS).replaceAll(/\p{C}/gu, "_");

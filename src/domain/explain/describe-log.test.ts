@@ -28,6 +28,6 @@ it.each<[LogKind, Record<string, unknown>, string, string | null]>([
   ],
   ["host", { host: "b", phase: "succeeded", direction: "back" }, "b succeeded in the rollback", null],
   ["state", {}, "?", null],
-])("a row of %s with %j says %s", (kind, data, says, by) => {
+])("describes a log row of kind %s with the data %j as: %s", (kind, data, says, by) => {
   expect(describeLog(kind, data)).toEqual({ says, by });
 });

@@ -39,7 +39,7 @@ test("the summary has the change, state, next step, hosts, waves and commit", ()
   );
 });
 
-test("who paused it and why, who approved, who ended it, and when the next thing happens", () => {
+test("the summary shows who paused, approved and ended the rollout, why, and when the next step is due", () => {
   const shown = describeNext(
     rollout({
       next: { what: "the bake of wave canary ends", at: AT },

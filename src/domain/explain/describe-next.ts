@@ -22,9 +22,9 @@ type DescribedWave = Partial<Counted> & {
   name: string;
   approval: Approval;
   state: WaveState;
-  /** Counted when it starts. */
+  /** The number of hosts, which is known only once the wave has started. */
   size?: number | null;
-  /** Lines about its data flow. */
+  /** Text lines that describe the wave's data flow. */
   flow?: readonly string[];
 };
 export type Described = StatusFacts & {

@@ -13,7 +13,7 @@ const ended = (counts: object, rest: object = {}) => ({
   ...rest,
 });
 
-test("the reasons of finished rollouts", async () => {
+test("the reasons shown for finished rollouts match the golden file", async () => {
   const reasons = [
     describeOutcome(ended({}), "succeeded"),
     describeOutcome(ended({ succeeded: 5, rolled_back: 1, pending: 2 }), "succeeded"),

@@ -18,7 +18,7 @@ export const notRestored = ({ isRevert, counts, notRolledBack }: EndedRollout): 
 
 export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
-  // First, because lists cut the reason short.
+  // Hosts that were not restored come first, because lists truncate the reason.
   const what = it.isRevert === true ? "revert" : "rollback";
   const count = notRestored(it);
   const missed = count === 0 ? "" : `the ${what} did not restore ${plural(count, "host")}; `;
@@ -27,7 +27,7 @@ export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
 
 const hostsText = (it: Counted): string => describeHosts(countHosts(it), true) || "no hosts";
 
-/** A rollback that was aborted names who aborted it. */
+/** For an aborted rollback, this names the user who aborted it. */
 function whoEnded({ ending, endedBy }: EndedRollout, outcome: FinalState): string {
   if (endedBy === null || outcome === "succeeded" || ending === null) return "";
   const why = endedBy.reason === "" ? "" : `: ${endedBy.reason}`;

@@ -11,7 +11,7 @@ import type { LeaveCode } from "../rollout/plan/plan-target.ts";
 /** Advice that names a control is a function, so that it cannot be shown without asking whether the control is accepted. */
 type ToDo = string | ((may: May) => string);
 
-/** `may` undefined: the hosts belong to no single rollout. */
+/** `may` is undefined if the hosts are not all in one rollout. */
 const spell = (todo: ToDo, may: May | undefined): string =>
   typeof todo === "string" ? todo : may === undefined ? "run `myrctl explain agent` for one of the hosts" : todo(may);
 
@@ -62,7 +62,10 @@ const TO_DO: Record<FailureClass, ToDo> = {
     `commit a fix or revert the change; if the drop is intended and exports neither fail nor stall, ${may("resume") ? "resume with a reason, or " : ""}add it to dataFlow.expected in the policy${may("retry") ? " and retry" : ""}`,
 };
 
-/** `retry`: the rollout to retry afterwards. Null: the server retries, or the rollout accepts no retry. */
+/**
+ * `retry` names the rollout to retry afterwards. It is null if the server retries automatically, or the rollout accepts
+ * no retry.
+ */
 export function toDoForReferences(error: string, host: string, retry: string | null): string {
   const [hasFile, hasVariable] = [error.includes("${file:"), error.includes("${env:")];
   const steps = [
@@ -79,7 +82,7 @@ export function toDoForReferences(error: string, host: string, retry: string | n
   return `${steps.join(", ")}; or ${hasFile ? "correct the reference" : "give the variable a default"} in Git`;
 }
 
-/** Preflight refused a change of version and configuration on a host whose updater has no configuration handover. */
+/** Advice for a failed preflight on a host whose updater cannot change the version and the configuration together. */
 export const toDoWithoutHandover = (may: May): string =>
   "this host's updater validates the new binary with the configuration that is running, because it cannot change both at once. " +
   `Upgrade myriarch-updater on the host${may("retry") ? " and retry" : ""}, or first commit a configuration that both versions accept, then the version. ` +
@@ -132,10 +135,10 @@ export const isTargetCode = (code: string | null): code is TargetCode =>
 type CodeText = {
   /** Used when the row has no text of its own. */
   says: string;
-  /** What happens automatically afterwards; null: nothing. */
+  /** What happens automatically afterwards. Null if nothing does. */
   next: string | null;
   waitsFor: Explained["waitsFor"];
-  /** Null: nothing is needed. */
+  /** Null if no action is needed. */
   todo: ToDo | null;
 };
 /** Advice for an offline host. */
@@ -304,7 +307,10 @@ const CAME_BACK: CodeText = {
   todo: "run `myrctl explain agent` for the new agent; the old one stays listed until it is deleted or expires",
 };
 
-/** `aborted` and `rolled_back` have a message on an attempt back, where a retry would bring the change again. */
+/**
+ * Overrides for rows that have a message. `aborted` and `rolled_back` have one only on a rollback attempt, where
+ * advising a retry would be wrong: it would roll out the change again.
+ */
 const WITH_MESSAGE: Partial<Record<TargetCode, CodeText>> = {
   superseded: CAME_BACK,
   aborted: {

@@ -1,4 +1,4 @@
-/** What every view says about a fleet whose planning throws. */
+/** The shared texts for a fleet whose planning fails with an exception. */
 import type { HostExplained } from "./host-verdict.ts";
 
 export type BrokenFleet = { fleet: string; error: string; since: Date; triedAt: Date };

@@ -72,7 +72,10 @@ function describeFailure(at: Situation): Explained {
   return { what, next, waitsFor, todo };
 }
 
-/** Hosts choose their names, and operators paste the advice into a shell. */
+/**
+ * Uses a placeholder unless the host name is shell-safe, because hosts report their own names and operators paste the
+ * advice into a shell.
+ */
 const hostArgument = ({ hostName = "" }: Situation["target"]): string =>
   /^\w[\w.-]*$/.test(hostName) ? hostName : "HOST";
 

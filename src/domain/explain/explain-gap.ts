@@ -15,7 +15,7 @@ const CAUSES = {
 export type GapCause = keyof typeof CAUSES;
 export const GAP_CAUSES = Object.keys(CAUSES) as GapCause[];
 
-/** `code` and `note` are the planner's, the attempt's or the rollout's, for the host `example`. */
+/** `code` and `note` describe the host `example`. They come from the planner, the attempt or the rollout. */
 export type Gap = { cause: GapCause; hosts: number; example: string; code: string | null; note: string };
 
 const MAX_DETAIL_CHARS = 200;

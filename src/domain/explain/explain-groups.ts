@@ -4,23 +4,23 @@ import { isTargetCode, textOfCode, toDoFor } from "./explain-advice.ts";
 import type { May } from "./advise-controls.ts";
 import type { Direction, Phase } from "../rollout/phases.ts";
 
-/** Targets with the same end, as rows count them. */
+/** One row of the query that counts targets by outcome. */
 export type EndCount = {
   phase: Phase;
   direction: Direction;
   failureClass: string | null;
   code: string | null;
   count: number;
-  /** The text of one of them. */
+  /** The message of one of these targets. */
   example: string;
-  /** Names of the first ones, in the order of the plan. */
+  /** The first few host names, in plan order. */
   hosts: string[];
 };
 export const GROUP_KINDS = ["failed", "way_back_refused", "cannot_be_offered", "takes_no_part"] as const;
 export type GroupKind = (typeof GROUP_KINDS)[number];
 export type CauseGroup = {
   kind: GroupKind;
-  /** A class or a code. */
+  /** A failure class or a target code. */
   cause: string;
   says: string;
   count: number;
@@ -28,7 +28,7 @@ export type CauseGroup = {
   todo: string | null;
 };
 
-/** The worst first, then the largest. */
+/** Sorted by severity, then by size. */
 export const groupCauses = (ends: readonly EndCount[], may: May): CauseGroup[] =>
   ends
     .map((end) => groupOf(end, may))
@@ -41,7 +41,7 @@ function groupOf(end: EndCount, may: May): CauseGroup {
   const { failureClass, code, count, hosts } = end;
   const kind = kindOf(end);
   const shared = { kind, count, hosts };
-  // A row has both when the rollback after a failure could not be offered. The class is more useful.
+  // A row has a class and a code if the rollback after a failure could not be offered. The class is more useful.
   if (isFailureClass(failureClass))
     return { ...shared, cause: failureClass, says: exampleText(end, failureClass), todo: toDoFor(failureClass, may) };
   if (isTargetCode(code)) {

@@ -42,7 +42,7 @@ const host = (over: Partial<HostFacts> = {}): HostFacts => ({
 });
 
 type Change = { attempt?: Partial<Situation["attempt"]>; rollout?: Partial<Situation["rollout"]>; isAway?: boolean };
-/** The target as the engine has it, with its real sentence. */
+/** Builds a target whose explanation comes from the real `explainTarget`. */
 function target(phase: Phase, { attempt, rollout, isAway = false }: Change = {}): HostTarget {
   const explained: Explained = explainTarget(
     situationOf(phase, {
@@ -189,15 +189,15 @@ const page = ({ verdict, says, next, waitsFor, todo }: HostExplained): string =>
     ...(todo === null ? [] : [`  do     ${todo}`]),
   ].join("\n");
 
-test("the explanation of a host", () =>
+test("the explanations of hosts match the golden file", () =>
   expect(`${CASES.map(([name, it]) => `# ${name}\n${page(explainHost(it))}`).join("\n\n")}\n`).toMatchFileSnapshot(
     "golden/hosts.txt",
   ));
 
-test("every verdict is reached", () =>
+test("the golden cases cover every verdict", () =>
   expect(new Set(CASES.map(([, it]) => explainHost(it).verdict))).toEqual(new Set(VERDICTS)));
 
-/** Every combination of what decides, one fact at a time against all others. */
+/** Every combination of the facts that affect the verdict. */
 function* everyHost(): Generator<HostFacts> {
   const targets = [
     null,

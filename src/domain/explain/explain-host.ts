@@ -14,16 +14,16 @@ import { explainWatched } from "./explain-watched.ts";
 import { isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
 import type { HostVerdict, HostExplained } from "./host-verdict.ts";
 
-/** Where the engine is with the host: its open target, else the one that ended last. */
+/** The host's open target or, if it has none, the target that ended last. */
 export type HostTarget = {
-  /** `edge/7`; `edge/0` is the catch-up. */
+  /** The rollout's name, such as `edge/7`. `edge/0` is the catch-up. */
   rollout: string;
   phase: Phase;
   code: string | null;
   /** The attempt's target state. A null part is left unchanged. */
   goal: { version: string | null; config: string | null };
   isHeld: boolean;
-  /** Its rollback was aborted before the host had returned, and can be repeated. */
+  /** True if the rollback was aborted before it restored this host, and can be repeated. */
   isUnreturned?: boolean;
   explained: Explained;
 };
@@ -38,7 +38,7 @@ export type HostFacts = {
   lastSeenMs: number;
   fleet: string | null;
   fleetReason: string;
-  /** No planning has seen it yet. */
+  /** False until a planning run has seen the host. */
   isPlanned: boolean;
   version: string;
   wantedVersion: string | null;
@@ -54,14 +54,14 @@ export type HostFacts = {
   /** The kind of executor that installs versions. Default: the updater. */
   carrier?: CarrierKind;
   target: HostTarget | null;
-  /** `n` null: no rollout ended badly, a version choice was dropped. */
+  /** Why the fleet is blocked. `n` is null if the cause is a dropped version choice instead of a rollout. */
   held: { n: number | null; because: string } | null;
-  /** The rollout that keeps the host back, as `left` or `held` say, accepts a retry. */
+  /** True if the rollout behind `left` or `held` accepts a retry. */
   mayRetry?: boolean;
-  /** The user who chose the desired version. Null: it comes from Git. */
+  /** The user who chose the desired version. Null if the version comes from Git. */
   chosenBy?: string | null;
   hasImageVersion?: boolean;
-  /** A rollback has not returned the host yet. `why`: what keeps it, if no attempt is open. */
+  /** Set while a rollback has yet to restore the host. `why` is what prevents that, if no attempt is open. */
   owed?: (OwedReturn & { why: { because: string; todo: string } | null }) | null;
 };
 
@@ -260,7 +260,10 @@ function ofEnd(it: HostFacts): Cause {
   if (target.phase !== "cancelled" || (target.code !== null && ENDED_BY_OTHERS.includes(target.code))) return undefined;
   return ofTarget(it, target, "refused");
 }
-/** These codes describe the rollout, not the host. The planner's note or the block explains more. */
+/**
+ * These codes describe the rollout, not the host. The planner's note, or the reason why the fleet is blocked, is a
+ * better explanation.
+ */
 const ENDED_BY_OTHERS = ["aborted", "superseded", "rolled_back", "moved", "deleted", "left"];
 
 const isTowards = ({ wantedVersion, wantedConfig }: HostFacts, goal: HostTarget["goal"]): boolean =>
@@ -268,7 +271,7 @@ const isTowards = ({ wantedVersion, wantedConfig }: HostFacts, goal: HostTarget[
 
 function ofLeft(it: HostFacts): Cause {
   if (it.left === null) return undefined;
-  // The fleet's block says who stopped what.
+  // Prefer the reason why the fleet is blocked, which names the rollout and the cause.
   const held = it.left.code === "held" ? ofHold(it) : undefined;
   if (held !== undefined) return { ...held, verdict: "left" };
   const { code, note } = it.left;
@@ -298,7 +301,7 @@ const ofHold = (it: HostFacts): Cause =>
             : retryOrCommit(`myrctl rollouts retry ${it.fleet ?? ""}/${it.held.n}`)(() => it.mayRetry === true),
       };
 
-/** A version needs an updater; a configuration does not. */
+/** Only a version change needs an updater. */
 function ofUpdater(it: HostFacts): Cause {
   if (
     it.link === "linked" ||

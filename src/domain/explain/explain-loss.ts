@@ -1,4 +1,4 @@
-/** What every view and the notification say about hosts that have left a fleet. */
+/** The texts about hosts that have left a fleet, shared by all views and the notification. */
 import type { FleetLosses, HostLoss } from "../fleet/host-losses.ts";
 import type { LossCause } from "../fleet/loss-causes.ts";
 import { listText, plural } from "../plural.ts";

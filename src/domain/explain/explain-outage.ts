@@ -41,7 +41,7 @@ export const explainDeparture = (
   todo: null,
 });
 
-/** `report`: the latest one in which an exporter had data and sent none. */
+/** `report` is the latest report in which an exporter had data and sent none. */
 export function stallText(report: FlowReport | undefined, sinceMs: number): string {
   const exporters = report === undefined || "unavailable" in report ? [] : report.exporters;
   const causes = exporters

@@ -47,7 +47,7 @@ const ofGone = ({ host }: Situation): Cause =>
       }
     : undefined;
 
-/** The rollout ended without this host. After a success, catch-up takes it. */
+/** The rollout ended without this host. If the rollout succeeded, catch-up updates the host. */
 function ofEnd({ rollout: { state, may }, host }: Situation): Cause {
   if (!isFinalState(state)) return undefined;
   const away = host !== null && !host.connected;
@@ -101,7 +101,7 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
   };
 }
 
-/** What lifts these holds. */
+/** The commands or actions that clear these holds. */
 function liftingOf(holds: readonly Hold[], { fleet, n, advised, ...rollout }: ExplainRollout): string {
   if (holds.includes("revoked"))
     return "choose another version in Git, or unrevoke the release; resume alone does not help";
@@ -129,7 +129,7 @@ function ofFreeze({ rollout: { frozen = null, ...rollout }, attempt, host }: Sit
   };
 }
 
-/** Not its turn yet: preparation, an approval, a window, or the waves before. */
+/** The host is waiting for preparation, an approval, a maintenance window or earlier waves. */
 function ofWave(at: Situation): Cause {
   const { rollout, attempt } = at;
   if (rollout.state === "preparing") return waiting(at, rollout.reason || "the artifacts are being prepared", "server");
@@ -146,7 +146,10 @@ function ofWave(at: Situation): Cause {
   );
 }
 
-/** What the rollout is doing instead. `next` is set where it is more specific than the rollout's. */
+/**
+ * What the rollout is doing while the host waits for its wave. `next` is set only if it is more specific than
+ * `rollout.next`.
+ */
 function turnOf({ rollout: { state, reason, waves } }: Situation): { said: string; next?: string } {
   if (state === "waiting_window") return { said: reason };
   const current = waves.find((wave) => !isOver(wave.state));
@@ -176,7 +179,7 @@ function waiting({ rollout, host }: Situation, what: string, waitsFor: "person" 
 const awayNote = (host: Situation["host"]): string =>
   host === null || host.connected ? "" : `; the host has also been offline since ${instantText(host.lastSeenMs)}`;
 
-/** A wave that has ended left it behind: catch-up takes it after this rollout. */
+/** If the offline host's wave has already ended, catch-up updates the host after this rollout. */
 function ofOffline({ host, attempt, rollout }: Situation): Cause {
   if (host === null || host.connected) return undefined;
   const own = rollout.waves.find(({ k }) => k === attempt.wave);
@@ -188,7 +191,7 @@ function ofOffline({ host, attempt, rollout }: Situation): Cause {
   return { what, next: { what: next, atMs: null }, waitsFor: "host", todo: BRING_BACK };
 }
 
-/** The server has put the offer off at least once, so it is the host's turn. */
+/** Applies only once the server has postponed the offer (`notBeforeMs`), which shows that it is the host's turn. */
 function ofUpdater({ target, attempt, rollout }: Situation): Cause {
   if (
     target.isUpdaterOffline !== true ||
@@ -210,7 +213,9 @@ function ofUpdater({ target, attempt, rollout }: Situation): Cause {
   };
 }
 
-/** With a text it is the host's own backoff, without one the server waits for an artifact or the updater. */
+/**
+ * With an error text, the host itself is in backoff. Without one, the server is waiting for an artifact or the updater.
+ */
 function ofBackoff({ attempt: { notBeforeMs, error }, target, nowMs }: Situation): Cause {
   if (notBeforeMs === null || notBeforeMs <= nowMs) return undefined;
   if (target.awaitsBake === true)

@@ -15,10 +15,10 @@ export type WaitsFor = "host" | "person" | "server" | "nobody";
 export type Explained = {
   /** The current state and its cause. */
   what: string;
-  /** What happens next and when. Null: nothing happens automatically. */
+  /** What happens next and when. Null if nothing happens automatically. */
   next: { what: string; atMs: number | null } | null;
   waitsFor: WaitsFor;
-  /** What an operator can do about it; null: nothing is needed. */
+  /** What an operator can do. Null if no action is needed. */
   todo: string | null;
 };
 export type ExplainRollout = {
@@ -30,7 +30,7 @@ export type ExplainRollout = {
   next: { what: string; atMs: number | null } | null;
   holds: Holds;
   ending: Ending | null;
-  /** k of the wave that it is in. */
+  /** The index `k` of the rollout's current wave. */
   wave: number | null;
   waves: readonly { k: number; name: string; state: WaveState }[];
   healthWaitMs: number;
@@ -43,7 +43,7 @@ export type ExplainRollout = {
   /** The freeze that stops its new offers. */
   frozen?: Frozen | null;
 };
-/** Where an executor other than the updater is with a host. */
+/** The progress of a host's request to an external executor. */
 export type ShownHandover = {
   type: "awx" | "webhook";
   executor: string;
@@ -55,7 +55,7 @@ export type ShownHandover = {
   error: string;
 };
 export type Situation = {
-  /** The answer of `admit` for a host that has not been sent its offer. */
+  /** The result of `admit` for a host that has not been sent its offer. */
   admission?: Admission | undefined;
   target: {
     hostName?: string;
@@ -64,7 +64,7 @@ export type Situation = {
     fromConfig: string | null;
     toConfig: string | null;
     awaitsBake?: boolean;
-    /** It has a linked updater, and none is connected. */
+    /** True if the host has a linked updater, but no linked updater is connected. */
     isUpdaterOffline?: boolean;
     /** The data flow check of its latest forward attempt. */
     flow?: ShownCheck | null;
@@ -78,7 +78,7 @@ export type Situation = {
     sinceMs: number;
     deadlineMs: number | null;
     notBeforeMs: number | null;
-    /** Start of the unbroken health that counts. */
+    /** When the collector's current healthy period began, from which the health wait is measured. */
     healthFromMs: number | null;
     failureClass: FailureClass | null;
     code: string | null;
@@ -90,21 +90,21 @@ export type Situation = {
     fallbackConfig?: string | null;
   };
   rollout: ExplainRollout;
-  /** Null: the agent is gone. */
+  /** Null if the agent was deleted. */
   host: {
     connected: boolean;
     lastSeenMs: number;
     version: string;
-    /** No reachable depot has the archive that it needs. */
+    /** True if no reachable depot has the archive that the host needs. */
     isArtifactLost?: boolean;
-    /** As its supervisor reported last. */
+    /** The health that the supervisor last reported. */
     healthy?: boolean;
   } | null;
   nowMs: number;
 };
 
 const SHORT = 12;
-/** Null: the attempt leaves the version as it is. */
+/** Null if the attempt does not change the version. */
 export const wantedVersion = ({ target, attempt: { direction } }: Situation): string | null =>
   target.toVersion === null ? null : direction === "back" ? target.fromVersion : target.toVersion;
 const wantedConfig = ({ target, attempt: { direction } }: Situation): string | null =>
@@ -114,7 +114,7 @@ const wantedConfig = ({ target, attempt: { direction } }: Situation): string | n
 export const configBeforeText = ({ target, attempt }: Situation): string =>
   isBaseConfig(target.fromConfig ?? attempt.fallbackConfig) ? "its base configuration" : "the previous configuration";
 
-/** What the attempt brings the host to, in words: all of it, or one part. */
+/** Describes the attempt's target version and configuration, or only the given `part`. */
 export function goalText(at: Situation, part?: OfferPart): string {
   const version = part === "config" ? null : wantedVersion(at);
   const config = part === "package" ? null : wantedConfig(at);
@@ -126,6 +126,6 @@ export function goalText(at: Situation, part?: OfferPart): string {
   return at.attempt.direction === "back" ? "its previous state" : "the new state";
 }
 
-/** What the data flow check says about a host that has the change; empty without a check. */
+/** The result of the data flow check, as a clause to append. Empty without a check, and for a rollback. */
 export const flowNote = ({ target: { flow = null }, attempt }: Situation): string =>
   flow === null || attempt.direction === "back" ? "" : `; ${describeCheck(flow)}`;

@@ -251,12 +251,12 @@ const page = ({ what, next, waitsFor, todo }: Explained): string =>
     ...(todo === null ? [] : [`  do     ${todo}`]),
   ].join("\n");
 
-test("the explanation of a target", () =>
+test("the explanations of targets match the golden file", () =>
   expect(
     `${CASES.map(([name, situation]) => `# ${name}\n${page(explainTarget(situation))}`).join("\n\n")}\n`,
   ).toMatchFileSnapshot("golden/targets.txt"));
 
-test("the explanation of each failure class and code", () => {
+test("the explanations of all failure classes and codes match the golden file", () => {
   const classes = FAILURE_CLASSES.map((it) => `# ${it}\n${page(explainTarget(at("failed", failed(it, ""))))}`);
   const codes = TARGET_CODES.map(
     (it) => `# ${it}\n${page(explainTarget(at("cancelled", { attempt: { code: known(it as CancelCode) } })))}`,
@@ -264,7 +264,7 @@ test("the explanation of each failure class and code", () => {
   return expect(`${[...classes, ...codes].join("\n\n")}\n`).toMatchFileSnapshot("golden/causes.txt");
 });
 
-/** The whole union: phases, states, holds, endings, directions, parts, hosts, classes and codes. */
+/** Generates combinations of phases, states, holds, endings, directions, parts, hosts, classes and codes. */
 function* everySituation(): Generator<Situation> {
   const endings = [null, "abort", "supersede", "rollback"] as const;
   const hosts = [HOST, AWAY, { ...HOST, version: "" }, null];
@@ -311,7 +311,7 @@ describe("for all target states", () => {
       ].join(" | "),
     );
   }
-  test("every situation has a sentence, and none says that it does not know [V32]", () => {
+  test("every situation has an explanation without unknown values [V32]", () => {
     expect(count).toBeGreaterThan(100_000);
     expect([...said].filter((text) => /unknown|undefined|null|NaN|^ *\||\bMUTE\b|\bOPEN\b/.test(text))).toEqual([]);
   });
@@ -330,7 +330,7 @@ describe("with a data flow check", () => {
   };
   const flow = { state: "passed", says: "", before: figures(80), after: figures(78) } as const;
 
-  test("a success has the figures, and a rollback does not", () => {
+  test("a success shows the data flow rates, and a rollback does not", () => {
     expect(explainTarget(at("succeeded", { target: { flow } })).what).toContain(
       "data still flows (logs accepted 80/s → 78/s, sent 80/s → 78/s; queue 0% → 0%)",
     );
@@ -349,7 +349,7 @@ describe("with a data flow check", () => {
   });
 });
 
-test("a hold shows who, since when and why, whatever it is", () => {
+test("every kind of hold is explained with its start time and its reason", () => {
   for (const hold of HOLDS)
     expect(explainTarget(at("pending", pausedBy(hold, "ada", "because"))).what).toMatch(
       /paused since 2026-11-29 02:14:07 UTC \(.*because\)$/,
@@ -364,4 +364,4 @@ test.each([
   [5 * MIN, "5 min"],
   [26 * 60 * MIN + 30_000, "1 d 2 h"],
   [-5, "0 s"],
-])("%d ms is %s", (ms, text) => expect(lengthText(ms)).toBe(text));
+])("formats %d ms as %s", (ms, text) => expect(lengthText(ms)).toBe(text));

@@ -18,7 +18,7 @@ import { instantText, lengthText } from "./explain-time.ts";
 import { isHeld } from "../rollout/holds.ts";
 import { isFinalState, type Phase } from "../rollout/phases.ts";
 
-/** What this phase waits for, or why it ended so. */
+/** Explains what the attempt is waiting for, or how it ended. */
 export const explainTarget = (at: Situation): Explained => EXPLAIN[at.attempt.phase](at);
 
 /** Workers poll every few seconds, so a deadline this old means that none is running. */
@@ -76,7 +76,7 @@ const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
   cancelled: describeEnd,
 };
 
-/** An executor other than the updater only hands over: the collector's own report is waited for. */
+/** Explains an attempt that uses an external executor. Only the collector's own report confirms the install. */
 function handedOver(at: Situation): Explained | undefined {
   const handover = at.attempt.handover ?? null;
   if (handover === null) return undefined;
@@ -95,7 +95,7 @@ function handedOver(at: Situation): Explained | undefined {
   return flight(at, doing, `the collector reports ${goal}`, "otherwise the attempt times out");
 }
 
-/** An attempt in progress. It changes by its deadline at the latest. */
+/** Explains an attempt in progress. `then` is the normal next step, and `late` is what happens at the deadline. */
 function flight(
   at: Situation,
   doing: string,
@@ -116,7 +116,7 @@ const overdue = (what: string, deadlineMs: number): Explained => ({
   todo: "check that a worker is running and can reach Temporal and the database",
 });
 
-/** Whatever else an operator must know of a host in flight. */
+/** Extra clauses for an attempt in progress, such as an offline collector or a paused rollout. */
 function notesOf({ host, rollout, attempt }: Situation): string {
   const notes = [
     host === null
@@ -161,7 +161,7 @@ function explainRollingBack(at: Situation): Explained {
   );
 }
 
-/** The collector's own report counts, and health without a break. */
+/** To succeed, the collector itself must report the new state and stay healthy without interruption. */
 function explainHealthWait(at: Situation): Explained {
   const { attempt, host, rollout, nowMs } = at;
   const goal = goalText(at);

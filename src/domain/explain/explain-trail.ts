@@ -10,18 +10,18 @@ import { chainOf } from "../gitops/chain.ts";
 import { findObject, inventories, type Snapshot } from "../gitops/snapshot.ts";
 import type { Fleet, GitObject } from "../gitops/kinds.ts";
 
-/** `fleets/edge.yaml:3`. */
+/** `at` is the object's file and line, such as `fleets/edge.yaml:3`. */
 export type ObjectName = { kind: string; name: string; at: string };
 export type GitTrail = {
   commit: string;
   author: string;
   subject: string;
   fleet: ObjectName;
-  /** How the fleet object gives the version; null: it manages configuration only. */
+  /** Describes the fleet's version rule. Null if the fleet manages only the configuration. */
   version: string | null;
-  /** From the root ancestor down. */
+  /** The fleet's blueprint and its ancestors, root first. */
   blueprints: ObjectName[];
-  /** The object with the host's entry; null: none, or its host name is contested. */
+  /** The Inventory with the host's entry. Null if there is none, or if the host name is in conflict. */
   inventory: ObjectName | null;
   /** Each condition of the fleet's selector, with the host's value and its source. */
   labels: string[];

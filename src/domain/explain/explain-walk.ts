@@ -54,14 +54,14 @@ export type WalkArtifact = {
 export type Brought = HostAttempt & {
   trail: GitTrail | null;
   approvals: readonly { principal: string; at: string; reason: string }[];
-  /** The user's version choice. Null: the version comes from Git. */
+  /** The user's version choice. Null if the version comes from Git. */
   chosen?: { by: string; at: string; reason: string } | null;
 };
 export type WalkFacts = {
   hostName: string;
   version: string;
   distribution: string;
-  /** `linux/amd64`. */
+  /** For example `linux/amd64`. */
   platform: string;
   configHash: string | null;
   artifact: WalkArtifact | null;
@@ -80,7 +80,7 @@ export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | 
   return live ?? attempts.toSorted((a, b) => b.sinceMs - a.sinceMs)[0];
 }
 
-/** The attempt that last brought the host to this version forward; undefined: none that is kept here. */
+/** The latest forward attempt that updated the host to this version. Undefined if none is on record. */
 export const whatBroughtVersion = (attempts: readonly HostAttempt[], version: string): HostAttempt | undefined =>
   attempts.find((it) => hasReached(it) && it.toVersion === version);
 export const whatBroughtConfig = (attempts: readonly HostAttempt[], config: string | null): HostAttempt | undefined =>

@@ -40,7 +40,7 @@ describe("messages", () => {
 });
 
 describe("groups", () => {
-  it("join waves, counts, samples and the last moment of one cause, the largest first", () => {
+  it("merge the waves, counts, samples and times of one cause, and are sorted by size", () => {
     const { groups, rest } = groupFailures([
       failed("validate ended with 1", { count: 2, wave: 1, last: new Date(9_000) }),
       failed("silent", { failureClass: "no_data", step: null, count: 5, wave: null }),
@@ -61,7 +61,7 @@ describe("groups", () => {
     ]);
     expect(groups[0]?.sample).toHaveLength(2);
   });
-  it("are at most fifty, and with the rest they add up to every failure", () => {
+  it("are limited to fifty, and count every failure together with the remainder", () => {
     const word = fc.string({ minLength: 1, maxLength: 3 });
     fc.assert(
       fc.property(fc.array(fc.tuple(word, fc.integer({ min: 1, max: 9 })), { maxLength: 300 }), (all) => {

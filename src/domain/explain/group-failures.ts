@@ -6,22 +6,22 @@ import { isFailureClass, type FailureClass } from "../brand.ts";
 import { textOfCode, toDoFor, isTargetCode } from "./explain-advice.ts";
 import type { May } from "./advise-controls.ts";
 
-/** Failed targets with the same class, code, text and wave, as rows count them. */
+/** One row of the query that counts failed targets by class, code, message and wave. */
 export type FailureCount = {
   failureClass: string | null;
   code: string | null;
   /** One example error, with the host name already replaced. */
   error: string;
-  /** The step it failed in; null: in none. */
+  /** The updater step in which the attempts failed. Null if they failed outside a step. */
   step: string | null;
   wave: number | null;
   count: number;
-  /** Of those: rolled back, and unhealthy after they had succeeded. */
+  /** Of `count`, how many hosts were rolled back, and how many became unhealthy after succeeding (`regressed`). */
   rolledBack: number;
   regressed: number;
   first: Date;
   last: Date;
-  /** Some of them, in the order of the plan. */
+  /** A few of the hosts, in plan order. */
   sample: { id: string; host: string }[];
 };
 export type FailureGroup = {
@@ -29,7 +29,7 @@ export type FailureGroup = {
   key: string;
   failureClass: FailureClass | null;
   code: string | null;
-  /** Normalized. */
+  /** The message after `normalizeMessage`. */
   message: string;
   /** One host's message. */
   example: string;
@@ -72,7 +72,7 @@ export function normalizeMessage(text: string): string {
 export const groupKey = (it: Pick<FailureCount, "failureClass" | "code" | "error">): string =>
   JSON.stringify([it.failureClass, it.failureClass === null ? it.code : null, normalizeMessage(it.error)]);
 
-/** The largest first; at most `MAX_GROUPS`. Counts of groups and rest add up to those of the rows. */
+/** Returns at most `MAX_GROUPS` groups, largest first. All other failures are counted in `rest`. */
 export function groupFailures(rows: readonly FailureCount[], may?: May): GroupedFailures {
   const byKey = new Map<string, FailureGroup>();
   for (const row of rows) {

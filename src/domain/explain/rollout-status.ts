@@ -1,10 +1,16 @@
-/** How far a rollout is. The API, myrctl, the web UI, notifications and Temporal's details all show this one derivation. */
+/**
+ * Derives a rollout's progress, so that the API, myrctl, the web UI, notifications and the Temporal UI all show the
+ * same.
+ */
 import { heldBy, type Holds } from "../rollout/holds.ts";
 import { isInFlight, PHASES, type PhaseCounts, type RolloutState } from "../rollout/phases.ts";
 
-/** Current attempts. `back` and `regressed` both have the phase `succeeded`. Older servers and histories lack them. */
+/**
+ * Counts of current attempts by phase. `back` and `regressed` are included in `counts.succeeded`, and are absent in
+ * data from older servers and workflow histories.
+ */
 export type Counted = { counts: Partial<PhaseCounts>; back?: number; regressed?: number };
-/** Each host is in exactly one of the first six. `reverted` and `regressed` are parts of `failed`. */
+/** Each host is in exactly one of the first six counts. `reverted` and `regressed` are included in `failed`. */
 export type HostCounts = Record<
   "succeeded" | "restored" | "inProgress" | "failed" | "pending" | "cancelled" | "reverted" | "regressed",
   number
@@ -24,7 +30,10 @@ export function countHosts({ counts, back = 0, regressed = 0 }: Counted): HostCo
   };
 }
 
-/** `3 restored, 1 failed`. Empty without hosts. Those that are pending at a rollout's end were offline. */
+/**
+ * For example `3 restored, 1 failed`. Empty if there are no hosts. Hosts that are still pending when a rollout ends
+ * were offline.
+ */
 export function describeHosts(hosts: HostCounts, hasEnded = false): string {
   const parts = [
     [hosts.restored, "restored"],
@@ -37,13 +46,13 @@ export function describeHosts(hosts: HostCounts, hasEnded = false): string {
   return parts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ");
 }
 
-/** `20 (8 succeeded, 12 pending)`. */
+/** For example `20 (8 succeeded, 12 pending)`. */
 export function describeTotal(it: Counted & { total: number }, hasEnded: boolean): string {
   const parts = describeHosts(countHosts(it), hasEnded);
   return parts === "" ? String(it.total) : `${it.total} (${parts})`;
 }
 
-/** Where the state alone would mislead. */
+/** Refinements for cases in which the state alone would be misleading. */
 export const SUBSTATES = ["waiting_for_promotion", "idle", "rollback_incomplete"] as const;
 type Substate = (typeof SUBSTATES)[number];
 export type StatusFacts = Counted & {

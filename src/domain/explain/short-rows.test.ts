@@ -52,7 +52,7 @@ it("counts in each facet exactly the rows that its filter would show", () => {
   );
 });
 
-it("has every row on exactly one page", () => {
+it("pagination returns every matching row exactly once", () => {
   fc.assert(
     fc.property(rows, filters, fc.integer({ min: 1, max: 7 }), (all, filter, limit) => {
       const seen: ShortRow[] = [];

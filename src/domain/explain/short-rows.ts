@@ -1,7 +1,9 @@
-/** Targets of a rollout as short rows: filters, and facets that count what each value has under the other filters. */
+/**
+ * Filters a rollout's targets, and computes facets: the number of rows for each value, with all other filters applied.
+ */
 import type { Direction, Phase } from "../rollout/phases.ts";
 
-/** `ord` is the place in the plan's order; `sinceMs` in ms since 1970. */
+/** `ord` is the target's position in the plan. `sinceMs` is a Unix time. */
 export type ShortRow = {
   ord: number;
   id: string;
@@ -20,7 +22,7 @@ export type RowFilter = {
   waves?: readonly (number | null)[] | undefined;
   classes?: readonly string[] | undefined;
   steps?: readonly string[] | undefined;
-  /** Part of the host name; case does not count. */
+  /** A case-insensitive substring of the host name. */
   host?: string | undefined;
   offline?: boolean | undefined;
   failure?: boolean | undefined;
@@ -42,7 +44,10 @@ export type Sifted = { rows: ShortRow[]; matching: number; facets: Facets };
 /** One bit for each filter with a facet. A row's bit is set if that filter excludes it. */
 const BITS = { phase: 1, wave: 2, failureClass: 4, step: 8, offline: 16, failure: 32, other: 64 } as const;
 
-/** `all` in the order of the plan. Rows after `afterOrd`, at most `limit`; facets and `matching` over all that fit. */
+/**
+ * Returns up to `limit` matching rows after `afterOrd`. The facets and `matching` cover all pages. `all` must be in
+ * plan order.
+ */
 export function siftRows(
   all: readonly ShortRow[],
   filter: RowFilter,
@@ -68,7 +73,7 @@ export function siftRows(
   return { rows, matching, facets: { ...facets, offline, failure } };
 }
 
-/** Zero for a row that fits. */
+/** The returned function gives the `BITS` of the filters that exclude a row, or 0 if the row matches. */
 function checkBy(filter: RowFilter): (row: ShortRow) => number {
   const { phases, waves, classes, steps, host, offline, failure, direction, ids } = filter;
   const part = host?.toLowerCase();

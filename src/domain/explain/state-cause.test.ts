@@ -5,7 +5,7 @@ import { ROLLOUT_STATES } from "../rollout/phases.ts";
 const hold = (by: string, at: string) => ({ by, at, reason: "" });
 
 describe("the cause of a rollout's state", () => {
-  it("waits for a person exactly where somebody must act", () => {
+  it("waits for a user only in the states waiting_approval and paused", () => {
     expect(ROLLOUT_STATES.filter((state) => waitsForOf(state) === "person")).toEqual(["waiting_approval", "paused"]);
   });
   it("names who set the first of its holds", () => {

@@ -24,7 +24,7 @@ export const waitsForOf = (state: RolloutState): WaitsFor => WAITS[state];
 
 type Standing = { state: RolloutState; holds: Holds; endedBy: HoldEntry | null };
 
-/** Null for an automatic change. With several holds, the earliest one counts. */
+/** Who set the earliest hold or, without a hold, who ended the rollout. Null if neither applies. */
 export function broughtBy({ state, holds, endedBy }: Standing): string | null {
   if (state === "paused" || (isHeld(holds) && !isFinalState(state) && state !== "rolling_back")) {
     const set = heldBy(holds)

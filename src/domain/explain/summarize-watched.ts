@@ -16,7 +16,7 @@ export const buildsOf = (groups: readonly Group[]): { build: string; hosts: numb
 type Finding = Group["findings"][number] & { breaks?: boolean };
 export type SharedFinding = Finding & { groups: Group[] };
 
-/** Each finding once, with the groups that have it. Those that stop a collector come first, then the most common. */
+/** Each finding once, with the groups that have it. Findings that stop a collector come first, then the most common. */
 export function shareFindings(groups: readonly Group[], of: (group: Group) => readonly Finding[]): SharedFinding[] {
   const shared = new Map<string, SharedFinding>();
   for (const group of groups)
@@ -46,7 +46,10 @@ export const isBeyondKnown = ({ upgradeTo, knownUpTo }: WatchedReport): boolean 
 export const newerGroups = ({ groups, upgradeTo }: WatchedReport): Group[] =>
   groups.filter(({ version }) => compareVersions(version, upgradeTo) > 0);
 
-/** A group's differences from the group that it is compared with, including its build. `more` are not listed. */
+/**
+ * A group's differences from the group that it is compared with, including its build. `more` is the number of
+ * differences that are not listed.
+ */
 export function differencesOf(
   group: Group,
   groups: readonly Group[],

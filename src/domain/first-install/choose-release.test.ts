@@ -95,7 +95,7 @@ test.each<[string, Partial<FleetFacts>, string | undefined, string | undefined]>
   ["it names no version", { desired: undefined }, undefined, "no_version"],
   ["it has an external executor", { executor: { name: "awx", carrier: "job" } }, undefined, "unsupported"],
   ["its executor is missing", { executor: { name: "awx", carrier: "none" } }, undefined, "unsupported"],
-])("%s", (_name, facts, version, stop) => {
+])("chooses the version and the stop for a fleet's first installs: %s", (_name, facts, version, stop) => {
   const chosen = chooseRelease({ ...EMPTY, ...facts });
   expect([chosen.release?.version, chosen.stop?.state]).toEqual([version, stop]);
 });

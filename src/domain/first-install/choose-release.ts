@@ -1,4 +1,7 @@
-/** Which release the new hosts of a fleet install, and what stops them. A first install bypasses no stop of a rollout. */
+/**
+ * Chooses the release that a fleet's new hosts install. Whatever stops a rollout of that release also stops first
+ * installs of it.
+ */
 import type { CarrierKind } from "../executor/executors.ts";
 import { blocker, blockersOf, blocking, describeBlockers, type Blocker, type Intent } from "../rollout/blockers.ts";
 import { withoutHold, type Holds } from "../rollout/holds.ts";
@@ -13,32 +16,32 @@ export type ChangeFacts = {
   state: RolloutState;
   holds: Holds;
   ending: Ending | null;
-  /** False: it changes configurations only. */
+  /** False if the rollout changes only configurations. */
   movesVersion: boolean;
   /** One of its waves has not been approved yet. */
   needsApproval: boolean;
-  /** The version that most of its hosts ran before, among those with an archive. */
+  /** The most common previous version of the rollout's hosts, among versions that have an archive. */
   ranBefore?: string | null;
 };
 export type FleetFacts = {
   name: string;
   desired: Release | undefined;
   executor: { name: string; carrier: CarrierKind };
-  /** It follows another fleet. */
+  /** True if the fleet waits for promotion from a leader. */
   isFollower?: boolean;
-  /** The planner has compared the applied commit and the current version choice. */
+  /** True once the planner has processed the applied commit and the current version choice. */
   isCompared: boolean;
   changeKey: string | null;
   plannedKey: string | null;
-  /** `n` null: Git dropped a version choice. */
+  /** Why the fleet is blocked. `n` is null if the cause is a version choice that Git no longer allows. */
   held: { n: number | null; because: string } | null;
   /** The fleet's last known good release. */
   lastGood: Release | null;
-  /** Git has changed the fleet while it had no host to prove the change. */
+  /** True if the fleet changed in Git while it had no hosts, so that no rollout has tested the change. */
   hasUnprovenChange?: boolean;
   /** The newest rollout of a change. */
   newest: ChangeFacts | null;
-  /** Null: it has never run, or has ended. */
+  /** Null if the catch-up has never run, or has ended. */
   catchUp: { holds: Holds; ending: Ending | null } | null;
   isRestoring: boolean;
 };
@@ -54,9 +57,9 @@ export function chooseRelease(fleet: FleetFacts): Chosen {
       "unsupported",
       `Fleet ${name} is updated by executor ${executor.name}, which does not support first installs.`,
     );
-  // An unplanned commit looks like a settled one, and its version would skip the waves.
-  // Under a former name a rollout may still have to end, and its stop is not known here yet.
-  // A follower's version may not be installed before a rollout can make it wait for promotion.
+  // Wait for the planner: an unplanned commit looks like a finished change, so its version would skip the waves.
+  // A renamed fleet may have a stopped rollout under its old name, which is not known here yet.
+  // A follower's version must not be installed before its rollout exists, which makes it wait for promotion.
   const good = lastKnownGood(fleet, desired);
   const isUnchecked = fleet.newest === null || (fleet.isFollower === true && good === null);
   if (!fleet.isCompared || (isUnchecked && fleet.held === null && fleet.changeKey !== fleet.plannedKey))
@@ -73,7 +76,7 @@ export function chooseRelease(fleet: FleetFacts): Chosen {
 
 const nothing = (state: Status["state"], message: string): Chosen => ({ release: null, stop: { state, message } });
 
-/** A change that needed no rollout counts as good, unless the fleet had no host to prove it. */
+/** A change that needed no rollout counts as good, unless the fleet had no hosts to test it on. */
 function lastKnownGood(
   { newest, changeKey, plannedKey, lastGood, hasUnprovenChange }: FleetFacts,
   desired: Release,
@@ -93,7 +96,10 @@ const hasFailed = ({ state }: ChangeFacts): boolean => (HELD_STATES as readonly 
 
 type InstallFacts = Pick<FleetFacts, "name" | "isRestoring" | "held" | "catchUp" | "newest" | "lastGood">;
 
-/** A first install is part of its fleet's catch-up. Installing a version that is being rolled out is also a forward move. */
+/**
+ * A first install is subject to the blockers of its fleet's catch-up. If its version is being rolled out, that
+ * rollout's blockers apply too.
+ */
 export function installBlockers(fleet: InstallFacts | undefined, version: string | null): (Blocker & { of: string })[] {
   if (fleet === undefined) return [];
   const { name, isRestoring, held, catchUp, newest, lastGood } = fleet;
@@ -110,7 +116,7 @@ export function installBlockers(fleet: InstallFacts | undefined, version: string
     ),
     ...named(
       `Catch-up ${name}/0`,
-      // The catch-up's last release may be an older one. The archive of this one is checked itself.
+      // The `revoked` hold may refer to an older release. This release's archive is checked separately.
       catchUp === null
         ? []
         : blockersOf({ ...catchUp, kind: "catch_up", holds: withoutHold(catchUp.holds, "revoked") }),

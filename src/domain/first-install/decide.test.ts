@@ -28,7 +28,7 @@ const failed = (retryAtMs: number, count = 1) => ({
 });
 const offline = (forMs: number) => ({ connected: false, lastSeenMs: NOW - forMs });
 
-/** The result is the state, then what is done to the offer. */
+/** The expected string is the install's state, followed by the action on its offer. */
 test.each<[string, Partial<HostFacts>, Goal, string]>([
   ["a new host", {}, READY, "installing open"],
   ["an offline host", offline(0), READY, "queued"],
@@ -46,7 +46,12 @@ test.each<[string, Partial<HostFacts>, Goal, string]>([
     READY,
     "failed failed",
   ],
-  ["a failure from before the offer left", { ...offer(null), ...report("install_failed") }, READY, "installing"],
+  [
+    "a failure reported before the offer was sent",
+    { ...offer(null), ...report("install_failed") },
+    READY,
+    "installing",
+  ],
   ["a failure of another package", { ...offer(), ...report("install_failed", "", "bb") }, READY, "installing"],
   ["a stale success", { ...offer(), ...report("installed") }, READY, "installing"],
   ["a success", { ...offer(), ...report("installed"), isInstalled: true }, READY, "waiting_for_collector installed"],
@@ -74,7 +79,7 @@ test.each<[string, Partial<HostFacts>, Goal, string]>([
   ["an undone install whose collector is gone", { ...failed(NOW), collector: "offline" }, READY, "installing open"],
   ["a failed version that stays active", { isInstalled: true, ...report("install_failed") }, READY, "failed"],
   ["a failed version that stays active, at its retry", { isInstalled: true, ...failed(NOW) }, READY, "installing open"],
-])("%s", (_name, host, goal, expected) => {
+])("decides the next step of a first install for %s", (_name, host, goal, expected) => {
   const { status, open, close } = decideStep({ ...NEW, ...host }, goal, true, NOW);
   expect([status?.state ?? "ended", open && "open", close].filter(Boolean).join(" ")).toBe(expected);
 });

@@ -7,7 +7,7 @@ import { backoffDelayMs } from "../backoff.ts";
 export type HostFacts = {
   connected: boolean;
   lastSeenMs: number;
-  /** The updater reports an active version. That can be so after a failed install too, if it could not be undone. */
+  /** True if the updater reports an active version. This includes a failed install that could not be undone. */
   isInstalled: boolean;
   collector: "none" | "offline" | "connected";
   /** The updater's package status. */
@@ -16,12 +16,12 @@ export type HostFacts = {
   failure: InstallFailure | null;
 };
 export type Step = {
-  /** Null: the collector has connected, and rollouts and catch-up take over. */
+  /** Null once the collector has connected, when rollouts and catch-up take over. */
   status: Status | null;
   failure: InstallFailure | null;
   /** Why the open offer is closed. */
   close?: "installed" | "failed" | "withdrawn";
-  /** The goal is offered now. */
+  /** Set if a new offer should be opened now. */
   open?: true;
 };
 
@@ -30,14 +30,14 @@ export const SILENCE_MS = 10 * 60_000;
 const FIRST_RETRY_MS = 60_000;
 const LONGEST_RETRY_MS = 60 * 60_000;
 
-/** `hasSlot`: the fleet may begin another first install. */
+/** `hasSlot` is true if the fleet may begin another first install. */
 export function decideStep(host: HostFacts, goal: Goal, hasSlot: boolean, nowMs: number): Step {
   if (host.offer !== null) return followOffer(host, host.offer, goal, nowMs);
   const { report, collector, isInstalled } = host;
   // The collector of an install that was undone may still count as connected for a moment.
   const isUndone = !isInstalled && host.failure !== null && nowMs < host.failure.retryAtMs;
   if (collector === "connected" && !isUndone) return { status: null, failure: null };
-  // Its offer is gone, for example with a restore, but the updater carries on.
+  // The offer no longer exists, for example after a restore, but the updater is still installing.
   if (report !== null && isWorking(report)) return { status: installing(report.offeredVersion), failure: host.failure };
   if (!isInstalled || host.failure !== null) return begin(host, goal, hasSlot, nowMs);
   if (collector === "offline") return { status: null, failure: null };
@@ -75,7 +75,7 @@ function followOffer(host: HostFacts, offer: NonNullable<HostFacts["offer"]>, go
     return connected || nowMs - host.lastSeenMs < SILENCE_MS
       ? { status: installing(version), failure }
       : failed("the updater went offline during the install");
-  // A connected updater may have begun without our knowing. Closing the offer would break its download.
+  // A connected updater may have begun without reporting it yet. Closing the offer would break its download.
   if ((sentMs === null || !connected) && !isStillWanted(version, goal))
     return { status: goal.stop ?? QUEUED, failure, close: "withdrawn" };
   if (nowMs - (sentMs ?? offer.openedMs) >= SILENCE_MS) return failed("the updater did not answer the offer");
@@ -108,7 +108,10 @@ const failedStatus = ({ version, error }: InstallFailure): Status => ({
   message: `The install of ${version} failed: ${error || "the updater gave no reason"}`,
 });
 
-/** The delay doubles with each failure. A refusal within the updater's own backoff is no new failure, and names its end. */
+/**
+ * The delay doubles with each failure. A refusal during the updater's own backoff does not count as a failure, and its
+ * error text gives the retry time.
+ */
 function fail(before: InstallFailure | null, version: string, error: string, nowMs: number): Step {
   const earlier = before?.version === version ? before.count : 0;
   const namedMs = notBefore(error);

@@ -1,4 +1,4 @@
-/** What users are told about a host that has an updater and no collector. */
+/** Explains the state of a host that has an updater but no collector. */
 import { BRAND } from "../brand.ts";
 import type { HostExplained } from "../explain/host-verdict.ts";
 import { instantText } from "../explain/explain-time.ts";
@@ -93,7 +93,7 @@ const ADVICE: Record<FirstInstallState, Advice> = {
   },
 };
 
-/** What an operator must do in this state. Null if the install continues without one. */
+/** What an operator must do in this state. Null if no action is needed. */
 export const requiredAction = (state: FirstInstallState): string | null =>
   ADVICE[state].waitsFor === "person" ? ADVICE[state].todo : null;
 

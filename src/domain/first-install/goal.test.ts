@@ -12,7 +12,7 @@ test.each<[Partial<Platformed>, string | undefined]>([
   [{ distribution: "" }, "unsupported"],
   [{ acceptsPackages: false }, "unsupported"],
   [{ arch: "../x" }, "unsupported"],
-])("a host with %j is stopped as %s", (host, state) => {
+])("a host with %j gets the stop state %s", (host, state) => {
   expect(goalOf({ ...HOST, ...host }, MATCH, { release }).stop?.state).toBe(state);
 });
 

@@ -11,13 +11,16 @@ export type Platformed = { distribution: string; os: string; arch: string; accep
 export type Archive = {
   isReady: boolean;
   isVerified: boolean;
-  /** Waiting does not help. */
+  /** Set if the archive could not be fetched or was revoked, so that waiting does not help. */
   failed: { code: string; message: string } | undefined;
 };
 /** Without `stop` the release can be offered. */
 export type Goal = Chosen;
 
-/** The goal as far as Git, the rollouts and the host decide. `chosen`: of the matched fleet. */
+/**
+ * The goal based on Git, the rollouts and the host. `whyWait` then checks the archive and the window. `chosen` is the
+ * matched fleet's result from `chooseRelease`.
+ */
 export function goalOf(host: Platformed, match: Match, chosen: Chosen | undefined): Goal {
   if (match.isAmbiguous)
     return {
@@ -47,7 +50,7 @@ export const archiveOf = ({ os, arch }: Platformed, { distribution, version }: R
   arch,
 });
 
-/** Why the host waits although nothing stops its release; undefined: it need not. */
+/** Why the install must wait for its archive, a freeze or a maintenance window. Undefined if it can start. */
 export function whyWait(ref: ArtifactRef, archive: Archive, window: WindowGate): Status | undefined {
   const name = `${ref.distribution} ${ref.version} for ${platformText(ref)}`;
   if (archive.failed?.code === "artifact_revoked")

@@ -4,14 +4,14 @@ import type { FleetAgent } from "../fleet/agent.ts";
 import { assignAgents, identifier } from "../fleet/assign.ts";
 import type { Objects } from "../gitops/snapshot.ts";
 
-/** `collectorUid`: what the supervisor has stored as its collector's UID, if it has ever started. */
+/** `collectorUid` is the collector's UID as stored by the supervisor. Null if the supervisor has never started. */
 export type UpdaterAgent = FleetAgent & { collectorUid: string | null };
 export type Match = { fleet: string | null; reason: string; isAmbiguous: boolean };
 
 /** These describe the updater program. The collector reports other values, or none. */
 const isOwnAttribute = (key: string): boolean => key.startsWith("service.") || key.startsWith("dev.myriarch.");
 
-/** The collector binary that an updater manages; empty when it does not say. */
+/** The collector binary that an updater manages; empty if the updater does not report it. */
 export function distributionOf({ attributes }: Pick<FleetAgent, "attributes">): string {
   const distribution = attributes[BRAND.attributes.distribution];
   return typeof distribution === "string" ? distribution : "";

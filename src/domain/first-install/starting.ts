@@ -1,17 +1,17 @@
-/** Tells a new collector that is getting its first configuration from one that lacks it for a reason. */
+/** Distinguishes a new collector that is still getting its first configuration from one that is stuck without it. */
 import type { Gap } from "../explain/explain-gap.ts";
 
 /** A new collector that still has no configuration after this time is a problem. */
 export const STARTING_MS = 10 * 60_000;
 
-/** The planner's reasons that end without any action. */
+/** True unless the planner skipped the host for a reason that may need an operator. */
 const isOrdinary = (leftCode: string | null): boolean => leftCode === null || leftCode === "awaiting_first_host";
 
 export type NewCollector = {
   connected: boolean;
   isHealthy: boolean;
   ageMs: number;
-  /** `awaited`: the server has one for it, and none was reported. */
+  /** `awaited` means that the server has a configuration for the collector, which has not reported one yet. */
   config: "awaited" | "applying" | "other";
   leftCode: string | null;
 };
@@ -23,7 +23,10 @@ export const isStarting = ({ connected, isHealthy, ageMs, config, leftCode }: Ne
   isOrdinary(leftCode) &&
   (config === "applying" || (config === "awaited" && isHealthy));
 
-/** `newHosts` of its hosts have applied no configuration, and are younger than `STARTING_MS`. `newUnhealthy` are among those. */
+/**
+ * `newHosts` counts the gap's hosts that have no applied configuration and are younger than `STARTING_MS`.
+ * `newUnhealthy` counts the unhealthy ones among them.
+ */
 export type NewHostGap = Gap & { newHosts: number; newUnhealthy: number };
 
 export const startingIn = ({ newHosts, cause, code }: NewHostGap): number =>

@@ -17,7 +17,7 @@ export const FIRST_INSTALL_STATES = [
 ] as const;
 export type FirstInstallState = (typeof FIRST_INSTALL_STATES)[number];
 
-/** `message`: one sentence for people, which names the cause. */
+/** `message` explains the cause to users. */
 export type Status = { state: FirstInstallState; message: string };
 
 /** `count`: failed tries of this version in a row. */

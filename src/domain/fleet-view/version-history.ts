@@ -6,7 +6,7 @@ export const VERSION_HISTORY = {
   keepDays: 30,
   /** A longer history is thinned to about this many points. */
   maxPoints: 500,
-  /** Hosts choose their version strings, so there can be as many as hosts. */
+  /** Limited because hosts report their own version strings, so every host could have a different one. */
   maxSeries: 6,
 } as const;
 
@@ -16,8 +16,8 @@ export type VersionSample = { atMs: number; hosts: ReadonlyMap<string, number> }
 export type VersionSeries = { version: string | null; hosts: number[] };
 
 /**
- * `samples` are oldest first and end with the present. A sample from before `fromMs` gives the counts at `fromMs`.
- * Nothing is claimed about the time before the first sample.
+ * `samples` are oldest first and end with the present. A sample from before `fromMs` gives the counts at `fromMs`. The
+ * series have no points before the first sample.
  */
 export function versionSeries(
   samples: readonly VersionSample[],

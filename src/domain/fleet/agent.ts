@@ -3,7 +3,7 @@ import type { FleetLimit } from "./fleet-patterns.ts";
 export type FleetAgent = {
   uid: string;
   hostName: string;
-  /** Go's names: `linux`, `amd64`. */
+  /** `os` and `arch` use Go's names, such as `linux` and `amd64`. */
   os: string;
   arch: string;
   serviceName: string;
@@ -11,7 +11,7 @@ export type FleetAgent = {
   version: string;
   /** `token:<id>` or `cert:<subject>`. */
   credential: string;
-  /** Name of the enrollment token, when the credential is one: an inventory entry may pin it. */
+  /** The enrollment token's name, if the credential is a token. An inventory entry can be pinned to this name. */
   credentialName?: string;
   credentialLabels: Record<string, string>;
   /** The fleets that its enrollment token or client certificate is limited to. */

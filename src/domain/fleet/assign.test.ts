@@ -27,7 +27,7 @@ const agent = (attributes: Record<string, string>): FleetAgent => ({
 const fleetOf = (fleets: Fleet[], attributes: Record<string, string>): string | null | undefined =>
   assignAgents({ objects: fleets }, [agent(attributes)]).get("a")?.fleet;
 
-test("the labels of a fleet itself take no part in matching, whatever the agent has [G22]", () => {
+test("a fleet's own metadata labels do not affect which agents it matches [G22]", () => {
   const labelled = fleet("edge", { tier: "edge", "os.type": "linux" }, { matchLabels: { tier: "edge" } });
   expect(fleetOf([labelled], {})).toBeNull();
   expect(fleetOf([labelled], { tier: "edge" })).toBe("edge");
@@ -37,7 +37,7 @@ test("the labels of a fleet itself take no part in matching, whatever the agent 
   ).toBe("edge");
 });
 
-test("any labels find the fleet of the highest priority whose selector fits, whatever selectors there are", () => {
+test("an agent gets the matching fleet with the highest priority, for any labels and selectors", () => {
   const key = fc.constantFrom("group", "tier", "constructor");
   const value = fc.constantFrom("a", "b", "c", "");
   const labels = fc.dictionary(key, value, { maxKeys: 3 });

@@ -10,13 +10,13 @@ import { isWithin } from "./fleet-patterns.ts";
 export type { FleetAgent } from "./agent.ts";
 export type Assignment = {
   fleet: string | null;
-  /** For people: why this fleet, or why none. */
+  /** Explains to users why the agent got this fleet, or no fleet. */
   reason: string;
-  /** Other fleets of the same priority that match too: the name that sorts first won. */
+  /** Other matching fleets with the same priority. The name that sorts first wins a tie. */
   tiedWith: string[];
 };
 export type Identity = {
-  /** One merged set: inventory over credential over what the agent reports. */
+  /** The merged labels. Inventory labels override credential labels, which override the agent's attributes. */
   labels: Record<string, string>;
   entry: InventoryEntry | undefined;
   /** Set when the inventory knows the host but another live agent claims it too. */
@@ -26,7 +26,10 @@ export type Identity = {
 };
 type Listed = { entry: InventoryEntry; team: string | undefined; rank: number };
 
-/** Assigns every agent. The result has exactly the given agents; `null` means unassigned: it keeps what it has. */
+/**
+ * Assigns every agent. The result has exactly the given agents; an agent with `fleet: null` is unassigned and is left
+ * unchanged.
+ */
 export function assignAgents(snapshot: Objects, agents: readonly FleetAgent[]): Map<string, Assignment> {
   const lookUp = inventoryLookup(snapshot, agents);
   const find = finder(snapshot);
@@ -75,7 +78,7 @@ function inventoryLookup(
 
 const entryMaps = new WeakMap<Objects["objects"], Map<string, Listed>>();
 
-/** The entries by host; of two for one host (validation refuses them) the first counts. */
+/** The inventory entries by host name. Validation rejects duplicates; if one occurs anyway, the first entry wins. */
 function entriesOf(snapshot: Objects): Map<string, Listed> {
   const known = entryMaps.get(snapshot.objects);
   if (known !== undefined) return known;
@@ -142,7 +145,10 @@ function finder(snapshot: Objects): Finder {
   };
 }
 
-/** Each by priority: the fleets that match, those that the credential allows, and those of the team that gets the host. */
+/**
+ * Each list is sorted by priority. `allowed` has the matching fleets that the credential permits, and `winners` has the
+ * allowed fleets of the team that gets the host.
+ */
 type Candidates = { matching: Fleet[]; allowed: Fleet[]; winners: Fleet[] };
 
 function candidatesOf(find: Finder, agent: FleetAgent, listed: Listed | undefined): Candidates {
@@ -157,7 +163,7 @@ function candidatesOf(find: Finder, agent: FleetAgent, listed: Listed | undefine
     some
       .flatMap((fleet) => (fleet.team === team ? (fleet.claims ?? []) : []))
       .flatMap(({ rank, conditions }) => (matches({ matchExpressions: conditions }, seen) ? rank : []));
-  // A new entry cannot bring a host under its team's older claim.
+  // A claim that matches only through an inventory entry counts as no older than that entry.
   const rankOf = (team: Fleet["team"]): number =>
     Math.min(
       ...ranksIn(byCommon, team, common),

@@ -23,7 +23,7 @@ export type Recipe = {
   fragments: Fragment[];
   /** Every `config` of the chain, then every fragment. `applies` has one entry per fragment. */
   layers(applies: readonly boolean[]): Layer[];
-  /** The merged configuration with the fragments whose bit is set, and every variable path that it reads. */
+  /** The merged configuration with the fragments that are true in `applies`, and every variable path that it reads. */
   merged(applies: readonly boolean[]): { tree: TreeMap; reads: readonly (readonly string[])[] };
 };
 
@@ -62,7 +62,7 @@ function conditionOf(text: string, origin: Origin): Condition {
   }
 }
 
-/** Every template of a blueprint, with what each reads: for checks that need no agent. */
+/** Every template of a blueprint, with the variables that it reads. Used for checks that need no agent. */
 export function templatesOf(blueprint: Blueprint): (Leaf | Condition)[] {
   const { config, fragments } = layersOf(blueprint);
   return [

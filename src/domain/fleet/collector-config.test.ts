@@ -55,12 +55,12 @@ describe("configurations that a collector accepts", () => {
     ["a member from the environment", pipelines("traces: {receivers: ['${env:R}'], exporters: [nop]}")],
     ["a component from a file", config({ exporters: "{nop: '${file:/a.yaml}'}" })],
     [
-      "a connector whose other side the collector fills in",
+      "a connector whose other side is in a pipeline from a file",
       pipelines("traces: {receivers: [nop], exporters: [forward]}, traces/2: '${file:/a.yaml}'"),
     ],
-    ["a section that only others know", config({}, ", x-anchors: {a: 1}")],
+    ["an unknown section that is not a misspelling", config({}, ", x-anchors: {a: 1}")],
   ];
-  test.each(fine)("%s", (_, text) => expect(judge(text)).toEqual([]));
+  test.each(fine)("validation accepts %s", (_, text) => expect(judge(text)).toEqual([]));
 });
 
 describe("configurations that a collector rejects", () => {
@@ -71,7 +71,7 @@ describe("configurations that a collector rejects", () => {
     ["nothing", "", [""]],
     ["a section that is a list", config({ processors: "[batch]" }), ["processors"]],
     ["a section that is text", config({ service: "text" }), ["service"]],
-    ["a slip in a section's name", config({}, ", procesors: {batch: {}}"), ["procesors"]],
+    ["a misspelled section name", config({}, ", procesors: {batch: {}}"), ["procesors"]],
     ["a section in the singular", config({}, ", exporter: {otlp: {}}"), ["exporter"]],
     ["no service", config({ service: "" }), ["service.pipelines"]],
     ["no pipelines", config({ service: "{pipelines: {}}" }), ["service.pipelines"]],
@@ -148,7 +148,9 @@ describe("configurations that a collector rejects", () => {
     ],
     ["a reference as a key", config({ processors: '{"${env:P}": {}}' }), ["processors.${env:P}"]],
   ];
-  test.each(refused)("%s", (_, text, paths) => expect(places(text).toSorted()).toEqual(paths.toSorted()));
+  test.each(refused)("validation rejects %s", (_, text, paths) =>
+    expect(places(text).toSorted()).toEqual(paths.toSorted()),
+  );
 
   const hints: [string, string, string][] = [
     ["a section", config({}, ", reciever: {}"), "did you mean receivers?"],
@@ -157,7 +159,7 @@ describe("configurations that a collector rejects", () => {
     ["a component that a null removed", pipelines("traces: {receivers: [kafka], exporters: [nop]}"), "use {} for"],
     ["a template as a key", config({ processors: '{"batch/{{ x }}": {}}' }), "not expanded in keys"],
   ];
-  test.each(hints)("an invalid %s comes with a hint", (_, text, hint) => {
+  test.each(hints)("an error about %s comes with a hint", (_, text, hint) => {
     expect(judge(text).map((problem) => problem.hint)).toEqual([expect.stringContaining(hint)]);
   });
 });

@@ -1,7 +1,7 @@
 /**
  * Checks that a collector can start with a configuration, before it is offered: it is a map, each pipeline uses only
- * defined components, no pipeline is empty, and each connector joins two pipelines. Beyond that, only what every
- * collector rejects regardless of its components. Parts that the collector loads itself
+ * defined components, no pipeline is empty, and each connector joins two pipelines. Other checks cover only what every
+ * collector rejects, whatever its components. Parts that the collector loads itself
  * (`${file:/etc/otel/exporters.yaml}`) are not checked.
  */
 import { decodeKey, isLargeInteger, isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
@@ -35,7 +35,7 @@ type Section = (typeof SECTIONS)[number];
 export const COLLECTOR_SECTIONS: readonly string[] = [...SECTIONS, "service"];
 const isSection = (key: string): boolean => key === "service" || SECTIONS.some((section) => section === key);
 
-/** A value that is nothing but a reference: the collector puts in whatever it finds there. */
+/** Whether the whole value is a `${…}` reference, which the collector can expand to data of any type. */
 const isReference = (value: Plain | undefined): boolean =>
   typeof value === "string" && /^\$\{.*\}$/s.test(value.trim());
 
@@ -63,7 +63,7 @@ function validateTopLevel(config: PlainMap): ConfigProblem[] {
   });
 }
 
-/** Keys that the collector knows in this place; it refuses a configuration with any other. */
+/** Reports keys that are not in `known`, because the collector rejects them. */
 function validateKeys(map: PlainMap, known: readonly string[], path: string[]): ConfigProblem[] {
   return Object.keys(map).flatMap((key) => {
     if (known.includes(key)) return [];
@@ -143,7 +143,10 @@ const PIPELINE_LISTS: [string, Section[]][] = [
   ["exporters", ["exporters", "connectors"]],
 ];
 
-/** The names of a component list. `isOpen`: the collector may put in more, or others. */
+/**
+ * The literal IDs in a component list. `isOpen` is true if the list also has references, which the collector expands at
+ * startup.
+ */
 function namesOf(map: PlainMap, key: string): { ids: string[]; isOpen: boolean } {
   const value = valueAt(map, key) ?? [];
   if (!Array.isArray(value)) return { ids: [], isOpen: isReference(value) };
@@ -179,7 +182,7 @@ function checkDefined(config: PlainMap, path: string[], id: string, sections: Se
   return [{ path, message: `${id} is not defined under ${sections.join(" or ")}`, hint }];
 }
 
-/** A connector is the exporter of one pipeline and the receiver of another; used on one side only it joins nothing. */
+/** A connector that is used must be the exporter of one pipeline and the receiver of another. */
 function validateConnectors(config: PlainMap, pipelines: PlainMap): ConfigProblem[] {
   const used = (list: string): { ids: Set<string>; isOpen: boolean } => {
     const found = Object.values(pipelines).map((pipeline) =>

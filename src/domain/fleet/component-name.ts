@@ -8,7 +8,7 @@ const TYPE = /^[a-zA-Z][0-9a-zA-Z_]{0,62}$/;
 const NAME = /^[^\p{Z}\p{C}\p{S}]{1,1024}$/u;
 const SIGNALS = ["traces", "metrics", "logs", "profiles"];
 
-/** Why no collector takes `id` as the name of a component, or undefined. */
+/** Why `id` is not a valid component name, or undefined if it is valid. */
 export function validateComponentName(id: string): Refused | undefined {
   const { type, name } = partsOf(id);
   if (TYPE.test(type) && (name === undefined || NAME.test(name))) return undefined;
@@ -19,7 +19,7 @@ export function validateComponentName(id: string): Refused | undefined {
   return { message: `${id} is not a valid component name`, hint };
 }
 
-/** Why no collector takes `id` as the name of a pipeline, or undefined. */
+/** Why `id` is not a valid pipeline name, or undefined if it is valid. */
 export function validatePipelineName(id: string): Refused | undefined {
   const { type, name } = partsOf(id);
   if (!SIGNALS.includes(type)) {

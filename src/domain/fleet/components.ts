@@ -8,7 +8,7 @@ import type { Origin } from "./config-tree.ts";
 
 export const COMPONENT_SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
 export type ComponentSection = (typeof COMPONENT_SECTIONS)[number];
-/** `id` with its suffix, as the configuration names it. */
+/** `id` is the full ID in the configuration, such as `otlp/eu`. */
 export type Component = { section: ComponentSection; id: string };
 
 export function componentsOf(config: Plain): Component[] {
@@ -21,7 +21,10 @@ export const isOpampExtension = (id: string): boolean => /^opamp(?:\/|$)/.test(i
 
 export const typeOf = ({ id }: Component): string => id.split("/", 1)[0] ?? id;
 
-/** Where the first of `blueprints` (root ancestor first) defines the component; of its section when a template does. */
+/**
+ * Where the component is first defined in `blueprints` (root ancestor first). If a template generates the component,
+ * this is the position of its section.
+ */
 export function definitionOf(blueprints: readonly Blueprint[], { section, id }: Component): Origin | undefined {
   const layers = blueprints.flatMap(({ name, spec }) => [
     { blueprint: name, path: ["spec", "config"] as Path, config: spec.config },

@@ -4,7 +4,7 @@ import { mapOf, type Path } from "../gitops/parse/yaml-convert.ts";
 import { compileTemplate, hasTemplate, TemplateError, type Compiled } from "./template.ts";
 
 export type Origin = { blueprint: string; path: Path };
-/** A string scalar with a template in it. One that does not compile says so when it is rendered. */
+/** A string that contains a template. A compile error is stored, and reported when the leaf is rendered. */
 export class Leaf {
   readonly text: string;
   readonly origin: Origin;
@@ -17,7 +17,7 @@ export class Leaf {
     this.error = error;
   }
 }
-/** A component list that fragments appended to: its parts follow each other, duplicates are left out. */
+/** A component list that fragments appended to. Rendering concatenates the parts and removes duplicates. */
 export class Appended {
   readonly parts: readonly Tree[];
   constructor(parts: readonly Tree[]) {
@@ -42,8 +42,8 @@ export const isTreeMap = (tree: Tree | undefined): tree is TreeMap =>
 export const treeMapOf = (entries: readonly (readonly [string, Tree])[]): TreeMap => Object.fromEntries(entries);
 
 /**
- * Compiles the templates of one layer. Never throws: what does not compile is a leaf with an error. `bare` is the part
- * of the blueprint's `bareKeys` at this place: null for a bare key, undefined if the blueprint has no such record.
+ * Compiles the templates of one layer. A template that does not compile becomes a leaf with an error. `bare` is the
+ * part of the blueprint's `bareKeys` at this place: null for a bare key, undefined if the blueprint has no such record.
  */
 export function treeOf(value: Plain, origin: Origin, bare: Plain | undefined): Tree {
   if (value === null) return new Empty(bare === undefined ? "unknown" : bare === null ? "bare" : "null", origin);

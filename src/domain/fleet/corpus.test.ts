@@ -73,7 +73,7 @@ function render(blueprint: string): string {
 }
 
 type Read = (text: string) => unknown;
-/** As a map whose keys keep their type: `22` and `"22"` are not the same. */
+/** Converts maps to objects whose keys keep their type, so that `22` and `"22"` differ. */
 const withTypedKeys = (value: unknown): unknown => {
   if (Array.isArray(value)) return value.map(withTypedKeys);
   if (!(value instanceof Map)) return value;
@@ -88,7 +88,10 @@ const jsYaml =
   (text) =>
     load(text, { schema });
 
-/** Who reads the bytes, and how the file was meant: a repository is read as YAML 1.2. */
+/**
+ * Pairs of parsers: one for the rendered output, and one for the source. The source is always read as YAML 1.2, like a
+ * repository.
+ */
 const READERS: [name: string, emitted: Read, source: Read][] = [
   ["yaml 1.1", yaml("1.1"), yaml("1.2")],
   ["yaml 1.2", yaml("1.2"), yaml("1.2")],
@@ -101,13 +104,13 @@ function expectSame(text: string, source: string): void {
   for (const [name, readEmitted, readSource] of READERS) expect(readEmitted(text), name).toEqual(readSource(meant));
 }
 
-test("the corpus holds at least forty configurations, and each hand-written blueprint has its source", () => {
+test("the corpus has at least forty configurations, and each hand-written blueprint has its source", () => {
   expect(corpus.length).toBeGreaterThanOrEqual(40);
   expect(byHand.filter(([name]) => !sourceOf.has(name))).toEqual([]);
 });
 
 describe("a configuration wrapped as a blueprint is valid, renders unchanged in meaning, and warns only of corrected numbers [G28][G40]", () => {
-  test.each(corpus)("%s", (_, source) => {
+  test.each(corpus)("%s, wrapped automatically", (_, source) => {
     const text = render(asBlueprint("corpus", source));
     expectSame(text, source);
     expect(render(asBlueprint("corpus", text)), "what was rendered renders to itself").toBe(text);

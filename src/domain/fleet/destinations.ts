@@ -5,7 +5,10 @@ import { currentType, respell, usedIds, wiringOf } from "../forecast/used-compon
 import { valueAt } from "../value-at.ts";
 import { isWithin } from "./fleet-patterns.ts";
 
-/** `name` is how a list allows it. It never has a path or a login, so it may be shown. */
+/**
+ * `name` is the list entry that would allow the destination. It never includes a URL path or credentials, so it is safe
+ * to show.
+ */
 export type Destination = { path: string[]; text: string } & (
   | { kind: "address" | "variable" | "exporter"; name: string }
   | { kind: "unreadable" }
@@ -13,9 +16,12 @@ export type Destination = { path: string[]; text: string } & (
 
 export const EXPORTER_PREFIX = "exporter:";
 
-/** These send nothing. */
+/** Exporter types that send no data over the network. */
 const LOCAL = new Set(["debug", "logging", "nop"]);
-/** These send only to the addresses in their settings. Others have defaults or derive an address, so they are allowed by type. */
+/**
+ * Exporter types that send only to the addresses in their settings. Other types have defaults or derive an address, so
+ * they are allowed by type.
+ */
 const ADDRESSED = new Set(
   "otlp otlpgrpc otlphttp otelarrow loadbalancing prometheus prometheusremotewrite kafka elasticsearch opensearch splunkhec zipkin loki clickhouse influxdb syslog".split(
     " ",
@@ -26,7 +32,7 @@ const ADDRESS_KEY =
 const RESOLVER_KEY = /^(?:hostname|service|service_name|namespace)$/i;
 /** A variable here could expand to a map with an address in it. */
 const CONTAINER_KEY = /^(?:protocol|otlp|resolver|static|dns|k8s|aws_cloud_map|api|logs|metrics|traces)$/i;
-/** Their keys are the user's, and no address. */
+/** Maps with user-defined keys, such as headers. Their values are not destinations. */
 const FREE_FORM_KEY = /headers$|^(?:external_labels|const_labels|connection_params)$/i;
 
 export function destinationsOf(rendered: unknown): Destination[] {
@@ -49,7 +55,7 @@ function ofExporter(id: string, settings: unknown): Destination[] {
     typeof settings === "string"
       ? [readAddress(path, settings)]
       : addressesIn(type === "syslog" ? withPort(settings) : settings, path, false);
-  // The resolver's addresses replace this one.
+  // The loadbalancing exporter ignores `protocol.otlp.endpoint` and uses its resolver's addresses instead.
   const real = type === "loadbalancing" ? addresses.filter((it) => it.path.slice(2).join() !== PLACEHOLDER) : addresses;
   if (ADDRESSED.has(type) && real.length > 0) return real;
   return [{ kind: "exporter", name: EXPORTER_PREFIX + (id.split("/")[0] ?? ""), path, text: "" }, ...real];
@@ -90,7 +96,10 @@ function readAddress(path: string[], text: string): Destination {
   return { kind: "address", name: place.replace(/[/?#].*$/s, "").replace(/:$/, ""), path, text };
 }
 
-/** A default or an inline provider lets the commit choose the value, and can contain a secret. */
+/**
+ * A reference with a default or an inline provider counts as unreadable, because the commit chooses its value and it
+ * can contain a secret.
+ */
 const readVariable = (path: string[], text: string, name: string): Destination =>
   /^\$\{(?:env:\w+|file:[^\s$]+)\}$/.test(name)
     ? { kind: "variable", name, path, text }

@@ -15,7 +15,7 @@ import {
 } from "../gitops/parse/plain-json.ts";
 import { readBack, tokensOf } from "../gitops/parse/yaml-source.ts";
 
-/** The document, or undefined if some reader would see something else than `data`. */
+/** Undefined if a YAML 1.1 or 1.2 parser would not read the document back as `data`. */
 export function emitYaml(data: PlainMap): string | undefined {
   const document = new Document(null, { version: "1.2", customTags: (tags) => [FLOAT, ...tags] });
   document.contents = nodeOf(data) as never;
@@ -26,13 +26,16 @@ export function emitYaml(data: PlainMap): string | undefined {
   return isSame ? bytes : undefined;
 }
 
-/** Line breaks and controls that some reader treats in its own way; they can stand in double quotes only. */
-// oxlint-disable-next-line no-control-regex -- controls are what this is about
+/**
+ * Line breaks and control characters that parsers treat differently. They are escaped, which works only in double
+ * quotes.
+ */
+// oxlint-disable-next-line no-control-regex -- the pattern must match control characters
 const SPECIAL = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 /**
- * In YAML 1.1 a number with an exponent needs a dot: `1e+21` would be text there. Beyond 2^53 only a float is honest: the
- * digits of `1e20` written out are an integer, which readers refuse or round.
+ * In YAML 1.1 a number with an exponent needs a dot: `1e+21` would be text there. Numbers beyond 2^53 are written as
+ * floats, because parsers would reject or round `1e20` written as an integer.
  */
 const FLOAT = {
   tag: "tag:yaml.org,2002:float",

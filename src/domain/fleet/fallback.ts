@@ -86,7 +86,10 @@ function usesOf(recipe: Recipe, fleet: Fleet, agent: FleetAgent, version: string
   ];
 }
 
-/** An output of one agent field, at most with a literal default. After a `$`, a reference would read as an escape. */
+/**
+ * Matches a template output that inserts one agent field unchanged, optionally with a literal default. An output after
+ * `$` is excluded, because the inserted reference would become the escape `$${`.
+ */
 const PLAIN_OUTPUT =
   /(?<!\$)(?:\{\{|(?<!\$\s+)\{\{-)\s*agent\.(?:\w+|attributes(?:\.\w+|\[\s*(?:"[^"]*"|'[^']*')\s*\]))\s*(?:\|\s*default:\s*(?:"[^"]*"|'[^']*')\s*)?-?\}\}/g;
 
@@ -98,7 +101,7 @@ function usesOfLeaf({ text, origin, compiled }: Leaf): Use[] {
   return reads.map((path) => ({ origin, path, isComputed: computed.has(path.join("\n")) }));
 }
 
-/** Rendering reports the template's error later. */
+/** Ignores template errors, which rendering reports later. */
 function unlessInvalid<T>(work: () => T): T | undefined {
   try {
     return work();

@@ -9,7 +9,7 @@ export const byPriority = (a: Fleet, b: Fleet): number =>
 export const yieldsTo = (fleet: Fleet, other: Fleet): boolean => isWithin(fleet.spec.yieldsTo ?? [], other.name);
 
 /**
- * The team that gets a host which fleets of several teams select. It is the one that selected it first, unless its
+ * The team that gets a host if fleets of several teams select it. The team that selected it first wins, unless its
  * fleet yields to a fleet with a higher priority. `matching` is sorted by priority.
  */
 export function winningTeam(matching: readonly Fleet[], rankOf: (team: Fleet["team"]) => number): Fleet["team"] {

@@ -13,10 +13,10 @@ it.each([
   ["a*b*b", "ab", false],
   ["ab*ba", "aba", false],
   ["*", null, false],
-])("pattern %s and fleet %s: %s", (pattern, fleet, expected) => {
+])("the pattern %s matches the fleet %s: %s", (pattern, fleet, expected) => {
   expect(isWithin([pattern], fleet)).toBe(expected);
 });
 
-it("tells no limit from an empty one", () => {
+it("a null limit allows everything, and an empty limit allows nothing", () => {
   expect([isWithin(null, null), isWithin([], "web")]).toEqual([true, false]);
 });

@@ -1,6 +1,6 @@
 /** Sets of fleets, given as names or as patterns in which `*` stands for any characters. */
 
-/** Null is no limit: every fleet, and everything that belongs to no fleet. */
+/** Null means unlimited: it covers every fleet, and everything that belongs to no fleet. */
 export type FleetLimit = readonly string[] | null;
 
 export const isWithin = (limit: FleetLimit, fleet: string | null): boolean =>

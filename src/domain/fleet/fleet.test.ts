@@ -81,13 +81,13 @@ describe("assigning", () => {
     ["its token's name", ", credential: site-a", "x"],
     ["another token's name", ", credential: site-b", undefined],
   ];
-  test.each(pins)("an inventory entry with %s", (_, pin, label) => {
+  test.each(pins)("applies an inventory entry only if its pin matches the agent: %s", (_, pin, label) => {
     const entry = git("Inventory", "i", `{entries: [{host: WEB-01, labels: {is: x}${pin}}]}`);
     const one = agent("0190a8f4-0000-7000-8000-000000000001", { hostName: "web-01", credentialName: "site-a" });
     expect(identifier(snapshot(entry), [one])(one).labels["is"]).toBe(label);
   });
 
-  test("a host name that two live agents claim gives neither the entry; a dead one contests nothing", () => {
+  test("if two live agents claim a host name, neither gets the inventory entry; an agent that is not live causes no conflict", () => {
     const objects = snapshot(git("Inventory", "i", "{entries: [{host: web, labels: {is: x}}]}"));
     const [a, b] = [agent("a", { hostName: "web" }), agent("b", { hostName: "WEB" })];
     const both = identifier(objects, [a, b]);
@@ -101,7 +101,7 @@ describe("the desired version", () => {
   test.each([
     [`{target: "0.162.0"}`, "0.162.0"],
     [`{choice: {range: ">=0.160.0 <0.170.0", default: "0.161.0"}}`, "0.161.0"],
-  ])("%s", (version, wanted) => {
+  ])("of %s is %s", (version, wanted) => {
     const fleet = git("Fleet", "f", `{selector: {}, blueprint: b, version: ${version}}`);
     expect(desiredVersion(fleet)).toEqual({ distribution: "otelcol-contrib", version: wanted, allowDowngrade: false });
   });
@@ -146,7 +146,7 @@ describe("rendering", () => {
     });
   });
 
-  test("fragments apply when their condition holds, and append to component lists without duplicates", () => {
+  test("fragments apply when their condition is true, and append to component lists without duplicates", () => {
     const heir = `{extends: base, fragments: [
       {name: linux, when: 'agent.os == "linux"', config: {service: {pipelines: {metrics: {receivers: [otlp, hostmetrics], exporters: [file, debug]}}}}},
       {name: zone, when: agent.attributes.zone, config: {exporters: {debug: {zone: "{{ agent.attributes.zone }}"}}}}]}`;
@@ -169,7 +169,7 @@ describe("rendering", () => {
     expect(text(heir)).toContain("22: ssh");
   });
 
-  test("parameters: blueprint default, then fleet, then inventory [G8]", () => {
+  test("inventory parameters override fleet parameters, which override blueprint defaults [G8]", () => {
     const heir = `{extends: base, config: {exporters: {debug: {port: "{{ parameters.port }}"}}}}`;
     const port = (...more: [string?, Partial<FleetAgent>?, string?]) => data(heir, ...more)["exporters"];
     expect(port()).toMatchObject({ debug: { port: 13133 } });
@@ -304,7 +304,10 @@ describe("emitted bytes", () => {
   });
 });
 
-/** What the reader would have refused before: integers beyond 2^53, negative zero, NUL, half a surrogate pair. */
+/**
+ * False for values that the repository's YAML reader rejects: integers beyond 2^53, negative zero, NUL, half a
+ * surrogate pair.
+ */
 const isHonest = (value: Plain): boolean => {
   if (typeof value === "number")
     return !Object.is(value, -0) && (!Number.isInteger(value) || Number.isSafeInteger(value));

@@ -61,7 +61,7 @@ test("a fleet sums up its losses by cause, the largest first", () => {
   });
 });
 
-test("a loss waits a minute, unless its commit is known", () => {
+test("a loss is notified after a minute, or at once if its commit's history is known", () => {
   const pending = [group({}), byCommit(null, { fleet: "a" }), byCommit(["old"], { fleet: "b" })];
   const due = (ms: number): string[] => dueLosses(pending, AT_MS + ms).map(({ data }) => data.fleet);
   expect(due(SETTLE_MS - 1)).toEqual(["b"]);
@@ -76,7 +76,7 @@ test("losses without a commit share a key for an hour, unless the fleet is empti
   expect(new Set([keyOf(1), ...others]).size).toBe(5);
 });
 
-test("a rename does not read like a loss", () => {
+test("the notification for a renamed fleet does not report lost hosts", () => {
   const told = (["commit", "renamed"] as const).flatMap((cause) =>
     dueLosses([byCommit(["old"], { cause, remaining: 0 })], AT_MS).map(({ data }) =>
       describeNotification("hosts_lost", data),

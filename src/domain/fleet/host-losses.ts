@@ -4,13 +4,13 @@ import type { LossCause } from "./loss-causes.ts";
 
 const HOUR_MS = 3_600_000;
 export const SHOWN_MS = 24 * HOUR_MS;
-/** While the fleet has no host left. Rows are kept for this long. */
+/** How long a loss is shown while the fleet has no hosts left. Rows are also kept for this long. */
 export const SHOWN_IF_EMPTY_MS = 7 * SHOWN_MS;
 export const NAMED_HOSTS = 5;
 /** Long enough for a host that restarts to return, and for the sync to read a commit's parents. */
 export const SETTLE_MS = 60_000;
 
-/** The hosts that left one fleet for one other, for one cause. Times are in ISO 8601. */
+/** The hosts with the same old fleet, new fleet and cause. Times are in ISO 8601. */
 export type LossGroup = {
   fleet: string;
   /** The hosts that the fleet has now. */
@@ -19,9 +19,9 @@ export type LossGroup = {
   cause: LossCause;
   fromCommit: string | null;
   toCommit: string | null;
-  /** Of `toCommit`. Null until the sync has read the history. */
+  /** The parents and author of `toCommit`. Null until the Git sync has read them. */
   history: { parents: string[]; author: string } | null;
-  /** `fromCommit` left out changes of a team, which `toCommit` may have let through. */
+  /** True if a team's changes were withheld at `fromCommit`. They may have been applied together with `toCommit`. */
   followsWithheld: boolean;
   hosts: number;
   names: string[];
@@ -32,16 +32,19 @@ export type LossGroup = {
 export type HostLoss = {
   cause: LossCause;
   hosts: number;
-  /** The first few. */
+  /** The first `NAMED_HOSTS` names, sorted. */
   hostNames: string[];
-  /** The largest first. `fleet` null: they are unassigned. */
+  /** Where the hosts went, largest group first. `fleet` is null for hosts that are now unassigned. */
   to: { fleet: string | null; hosts: number }[];
   firstAt: string;
   lastAt: string;
   /** Set only if this one commit is the cause. */
   commit: string | null;
   author: string | null;
-  /** Set instead if another commit can be the cause: the applied commits before and after the loss. */
+  /**
+   * The applied commits before and after the loss. Set instead of `commit` if the cause cannot be narrowed to one
+   * commit.
+   */
   range: { from: string; to: string } | null;
 };
 
@@ -85,7 +88,7 @@ export type FleetLosses = {
   remaining: number;
   firstAt: string;
   lastAt: string;
-  /** For how long after `lastAt`. */
+  /** How long after `lastAt` the losses are shown. */
   shownMs: number;
   losses: HostLoss[];
 };

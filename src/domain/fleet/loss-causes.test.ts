@@ -48,7 +48,7 @@ test.each<Case>([
     null,
   ],
   ["other attributes beside an unrelated conflict", [WEB, inventory("x")], [WEB, inventory("x")], TWINS, "host", null],
-])("%s", (_what, before, objects, agents, cause, to) => {
+])("finds the cause of a host's loss after %s", (_what, before, objects, agents, cause, to) => {
   const snapshot = { commit: "new", objects };
   const explain = createLossExplainer(snapshot, agents, assignAgents(snapshot, agents));
   const [fromCommit, toCommit] = cause === "host" || cause === "conflict" ? [null, null] : ["old", "new"];

@@ -6,7 +6,7 @@ import { assignAgents, identifier, type Assignment, type FleetAgent } from "./as
 export const LOSS_CAUSES = ["commit", "removed", "renamed", "conflict", "host"] as const;
 export type LossCause = (typeof LOSS_CAUSES)[number];
 
-/** `commit`: the last one that had the host in `fleet`. */
+/** `commit` is the last commit under which the host was in `fleet`. */
 export type Leaver = { host: string; fleet: string; commit: string };
 export type LostHost = {
   fleet: string;
@@ -24,7 +24,10 @@ export type ExplainLoss = (leaver: Leaver, before: Objects | undefined) => LostH
 type Assigned = ReadonlyMap<string, Assignment>;
 type Earlier = { assigned: Assigned; renamed: ReadonlySet<string> };
 
-/** For one plan. It does no work until a host leaves, and then assigns the agents once for each earlier commit. */
+/**
+ * Create one explainer for each plan. It does no work until a host leaves, and then assigns the agents once for each
+ * earlier commit.
+ */
 export function createLossExplainer(
   snapshot: Objects & { commit: string },
   agents: readonly FleetAgent[],
@@ -74,7 +77,7 @@ function presentOf(
   return {
     fleets: fleetNames(snapshot),
     names: new Map(agents.map(({ uid, hostName }) => [uid, hostName === "" ? uid : hostName])),
-    // An offline agent gets its inventory entry whoever else claims it.
+    // `live: false` gives each agent its inventory entry despite the conflict.
     uncontested: assignAgents(
       snapshot,
       contested.map((agent) => ({ ...agent, live: false })),

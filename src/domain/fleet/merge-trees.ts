@@ -5,12 +5,12 @@
  */
 import { Appended, Empty, isTreeMap, Leaf, treeMapOf, type Origin, type Tree, type TreeMap } from "./config-tree.ts";
 
-/** `applies` is false for a fragment whose condition does not hold. */
+/** `applies` is false for a fragment whose condition is false. */
 export type Layer = { config: TreeMap; isFragment: boolean; applies: boolean };
-/** What an empty value did, where that may surprise its author. */
+/** Records an effect of a bare key or a `null` that the blueprint's author may not expect. */
 export type MergeNote = { did: "kept" | "stayed_removed" | "added"; path: readonly string[]; origin: Origin };
 export type MergeOptions = {
-  /** Applies the rule of release 0.1.0 to every empty value. */
+  /** Applies the rule of release 0.1.0: an empty value removes an existing key, and otherwise adds it. */
   toggles?: boolean;
   onNote?: (note: MergeNote) => void;
 };
@@ -26,7 +26,10 @@ export function mergeLayers(layers: readonly Layer[], options: MergeOptions = {}
   return merged;
 }
 
-/** A fragment that does not apply counts too: a `null` that removes its key on some hosts must not add it on the others. */
+/**
+ * Whether the layer mentions `path`. A fragment that does not apply counts too, because a `null` that removes its key
+ * on some hosts must not add it on the others.
+ */
 function names({ config, applies }: Layer, path: readonly string[]): boolean {
   const value = treeAt(config, path);
   return value !== undefined && (applies || !(value instanceof Empty) || value.written === "bare");

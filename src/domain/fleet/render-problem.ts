@@ -12,11 +12,11 @@ export type RenderProblem = {
   code: RenderCode;
   message: string;
   hint?: string;
-  /** The parameter at fault, of missing_parameter and invalid_value. */
+  /** The parameter's name, for `missing_parameter` and `invalid_value`. */
   parameter?: string;
   /** The position in a blueprint, if the problem has a single one. */
   origin?: Origin;
-  /** Whether the key or the value there is at fault; absent: the value. */
+  /** Set if the key at `origin` is at fault instead of its value. */
   at?: "key";
 };
 /** Something valid that its author probably did not mean. */

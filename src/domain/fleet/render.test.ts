@@ -45,7 +45,7 @@ function render(blueprints: GitObject[], { parameters, who = agent("u"), more = 
 const textOf = (rendered: Rendered): string =>
   rendered.ok ? new TextDecoder().decode(rendered.bytes) : `${rendered.code}: ${rendered.message}`;
 const dataOf = (rendered: Rendered): PlainMap => dataIn(textOf(rendered)) as PlainMap;
-/** What `extra` of a blueprint with this configuration renders to. */
+/** Renders a blueprint with this spec, and returns the `extra` key of the result. */
 const extra = (spec: string, situation?: Situation): Plain =>
   dataOf(render([blueprint("b", spec)], situation))["extra"] ?? null;
 
@@ -97,21 +97,21 @@ describe("a chain of blueprints", () => {
       ),
     );
 
-  test("of eight merges each over its ancestors", () => {
+  test("with eight levels merges each blueprint over its ancestors", () => {
     expect(dataOf(render(links(8)))["extra"]).toEqual({
       level: 7,
       list: [7],
       ...Object.fromEntries(Array.from({ length: 8 }, (_, k) => [`l${k}`, k])),
     });
   });
-  test("of nine, in a circle, or with a gap is refused", () => {
+  test("is refused if it has nine levels, a cycle or a missing parent", () => {
     const circle = [blueprint("b", "{extends: c}"), blueprint("c", "{extends: b}")];
     for (const blueprints of [links(9), circle, [blueprint("b", "{extends: gone}")], []]) {
       expect(render(blueprints)).toMatchObject({ ok: false, code: "unknown_reference" });
     }
   });
 
-  test("first every configuration, then every fragment, each from the root down", () => {
+  test("merges all configurations and then all fragments, each from the root down", () => {
     const layer = (name: string, parent: string, more: string) =>
       blueprint(
         name,
@@ -130,17 +130,20 @@ describe("merging", () => {
     return dataOf(render([blueprint("base", `{config: ${base}}`), blueprint("b", rest)]));
   };
 
-  test.each(["heir", "fragment"] as const)("by %s: maps merge deep, null removes, other lists replace", (as) => {
-    const base = `{${NOP}, extra: {map: {a: {b: 1, c: 2}, gone: {x: 1}}, list: [1, 2, 3], text: old, type: {a: 1}, back: [1]}}`;
-    const over = `{extra: {map: {a: {c: 3, d: null}, gone: null, new: null}, list: [9], text: {now: a map}, type: 1, back: {}}}`;
-    expect(merged(base, over, as)["extra"]).toEqual({
-      map: { a: { b: 1, c: 3, d: null }, new: null },
-      list: [9],
-      text: { now: "a map" },
-      type: 1,
-      back: {},
-    });
-  });
+  test.each(["heir", "fragment"] as const)(
+    "a layer of kind %s merges maps deeply, removes null keys and replaces ordinary lists",
+    (as) => {
+      const base = `{${NOP}, extra: {map: {a: {b: 1, c: 2}, gone: {x: 1}}, list: [1, 2, 3], text: old, type: {a: 1}, back: [1]}}`;
+      const over = `{extra: {map: {a: {c: 3, d: null}, gone: null, new: null}, list: [9], text: {now: a map}, type: 1, back: {}}}`;
+      expect(merged(base, over, as)["extra"]).toEqual({
+        map: { a: { b: 1, c: 3, d: null }, new: null },
+        list: [9],
+        text: { now: "a map" },
+        type: 1,
+        back: {},
+      });
+    },
+  );
 
   const BASE = `{receivers: {nop: , r: }, processors: {p: , q: }, exporters: {nop: , e: }, extensions: {x: , y: },
     service: {extensions: [x], telemetry: {logs: {output_paths: [a]}}, pipelines: {logs: {receivers: [nop], processors: [p], exporters: [nop]}}}}`;
@@ -188,7 +191,7 @@ describe("parameters", () => {
   const spec = (declared: string, value = "{{ parameters.p }}"): string =>
     `{parameters: {p: ${declared}}, config: {${NOP}, extra: "${value}"}}`;
 
-  test("blueprint default, then fleet, then inventory entry; a null sets nothing", () => {
+  test("from the inventory override the fleet's, which override defaults, and null overrides nothing", () => {
     const heir = [
       blueprint("a", spec("{type: integer, default: 1}")),
       blueprint("b", "{extends: a, parameters: {p: {type: integer, default: 2}}}"),
@@ -239,7 +242,7 @@ describe("parameters", () => {
 });
 
 describe("scalars", () => {
-  test("keys are no templates", () => {
+  test("templates in keys are not expanded", () => {
     expect(extra(`{config: {${NOP}, extra: {"{{ version }}": "{{ version }}"}}}`)).toEqual({
       "{{ version }}": "0.162.0",
     });
@@ -269,7 +272,7 @@ describe("scalars", () => {
       expect(render([spec], { who: agent("u", { a }) })).toMatchObject({ ok: false, code: "invalid_config" });
     }
   });
-  test("an attribute that is named like an encoded key is only a name", () => {
+  test("an attribute name that looks like an encoded key is not decoded", () => {
     const who = agent("u", { "=x": "y", "=22": "z" });
     expect(extra(`{config: {${NOP}, extra: "{{ agent.attributes }}"}}`, { who })).toEqual({ "==x": "y", "==22": "z" });
   });
@@ -371,7 +374,7 @@ describe("when an agent's attributes change", () => {
     };
   };
 
-  test("a template that reads an absent one is rendered again only when that one comes", () => {
+  test("a template that reads an absent attribute is rendered again only when that attribute appears", () => {
     const renderWith = rendererOf("agent.attributes.port | default: 1");
     expect(renderWith({ other: "a" })).toBe(renderWith({ other: "b" }));
     expect(renderWith({ port: 2 })).toMatchObject({ text: expect.stringContaining("extra: 2") });
@@ -396,7 +399,7 @@ describe("when an agent's attributes change", () => {
         expect(renderWith({ ...beside, [key]: { x } })).toMatchObject({ text: expect.stringContaining(`extra: ${x}`) });
   });
 
-  test("a template that counts them sees each", () => {
+  test("a template that counts the attributes is rendered again when one is added", () => {
     const renderWith = rendererOf("agent.attributes.size");
     expect(renderWith({ a: 1 })).toMatchObject({ text: expect.stringContaining("extra: 1") });
     expect(renderWith({ a: 1, b: 2 })).toMatchObject({ text: expect.stringContaining("extra: 2") });

@@ -1,4 +1,4 @@
-/** The configuration that a fleet gives to one agent: same inputs, same bytes, on every replica. */
+/** Renders a fleet's configuration for one agent. The same inputs give the same bytes on every replica. */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import type { Objects } from "../gitops/snapshot.ts";
@@ -23,12 +23,13 @@ export type Rendered =
   | { ok: true; bytes: Uint8Array; hash: Uint8Array }
   | { ok: false; code: RenderCode; message: string };
 
-/** Most hosts of a fleet get the same bytes as the one before. */
+/** Caches the last encoding and hash, because consecutive hosts of a fleet usually get the same bytes. */
 let last: { outcome: RenderedText; hash: unknown; rendered: Rendered } | undefined;
 
 /**
- * Renders for `agent` at `version` (without `v`; empty when unknown). Never throws on what a repository can say, and never
- * returns an empty map. `identity` is needed when several agents claim one host name: `identifier(snapshot, agents)(agent)`.
+ * Renders for `agent` at `version` (without `v`; empty when unknown). Never throws because of a repository's content,
+ * and never returns an empty map. `identity` is needed when several agents claim one host name: `identifier(snapshot,
+ * agents)(agent)`.
  */
 export function renderConfig(
   snapshot: Objects,
@@ -54,7 +55,10 @@ export function renderConfig(
   return { ok: false, code: first.code, message: first.message + more };
 }
 
-/** With the components that the configuration defines, for checks against a list of what collectors have. */
+/**
+ * `components` lists what the configuration defines, so that it can be checked against a collector's available
+ * components.
+ */
 export type RenderedText =
   | {
       text: string;
@@ -115,7 +119,7 @@ function refuseTemplate(origin: Origin, message: string, problems: RenderProblem
 
 /** Caches output by the values that templates read. Many agents share values, and each plan repeats the last one's. */
 const rendered = new WeakMap<Recipe, RenderingCache<RenderedText>>();
-/** Characters of keys and texts. */
+/** Measured in characters of cache keys and rendered texts. */
 const CACHE_SIZE = 64 * 1024 * 1024;
 /** The assumed size of a cached outcome's components or problems. */
 const OUTCOME_SIZE = 1_000;
@@ -159,7 +163,10 @@ const MAX_SIZE = 4 * 1024 * 1024;
 const NODE_SIZE = 8;
 const TOO_LARGE = "the configuration is larger than 4 MiB";
 
-/** Counts characters and nodes, and stops when they are too many: data is shared, so it can be larger than memory. */
+/**
+ * Counts characters and nodes, and stops at the limit. Aliases share data, so the expanded size can exceed the
+ * available memory.
+ */
 function createMeasure(): { add: (value: Plain) => void; isSpent: () => boolean } {
   let left = MAX_SIZE;
   const add = (value: Plain): void => {

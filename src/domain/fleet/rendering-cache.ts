@@ -2,7 +2,7 @@
 
 export type RenderingCache<T> = {
   get(key: string): T | undefined;
-  /** `size` in any unit; the bound is in the same. */
+  /** `size` must use the same unit as the cache's `maxSize`. */
   set(key: string, value: T, size: number): void;
 };
 

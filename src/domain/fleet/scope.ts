@@ -23,7 +23,10 @@ type Parameters = { values: PlainMap; problems: readonly ParameterProblem[] };
 /** Cached for a fleet's hosts that have no inventory entry. */
 const shared = new WeakMap<Fleet, { declarations: Declarations; parameters: Parameters }>();
 
-/** The values of the declared parameters: blueprint default, then fleet, then inventory entry. */
+/**
+ * The values of the declared parameters. The inventory entry overrides the fleet, which overrides the blueprint's
+ * default.
+ */
 export function parametersFor(declarations: Declarations, fleet: Fleet, identity: Identity): Parameters {
   if (identity.entry !== undefined) return resolveParameters(declarations, fleet, identity);
   const known = shared.get(fleet);
@@ -61,7 +64,7 @@ export function scopeFor(
   identity: Identity,
   version: string,
 ): Record<string, unknown> {
-  // Few templates read most of it, and agents are many: each part is put in order when it is read.
+  // Getters sort each part only when it is read, because there are many agents and most templates read little.
   return {
     fleet: {
       name: fleet.name,
@@ -96,7 +99,7 @@ export function scopeFor(
   };
 }
 
-/** Labels and reported attributes, whose keys are text and not encoded, in one order. */
+/** Sorts keys recursively. For labels and reported attributes, whose keys are plain strings and need no decoding. */
 function inOrder(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(inOrder);
   if (!isPlainMap(value)) return value;
@@ -112,8 +115,8 @@ const views = new WeakMap<object, Plain>();
 const behind = new WeakMap<object, Plain>();
 
 /**
- * As templates see data: keys are text (`{{ parameters.ports["22"] }}`), and maps have one order whatever order they were
- * written or reported in, because a `for` and the filter `json` show it.
+ * Converts data to the form that templates see. Keys become strings (`{{ parameters.ports["22"] }}`), and maps are
+ * sorted, because `for` and the `json` filter expose their order.
  */
 function viewOf(value: Plain): Plain {
   if (typeof value !== "object" || value === null) return value;
@@ -130,7 +133,7 @@ const sortedMembers = (map: PlainMap): [string, Plain][] =>
     .map(([key, member]): [string, Plain] => [String(decodeKey(key)), viewOf(member)])
     .toSorted(([a], [b]) => compareText(a, b));
 
-/** A template's value as data again. */
+/** Converts a template's result back to data. It is the inverse of `viewOf`. */
 export function dataOf(value: Plain): Plain {
   if (typeof value !== "object" || value === null) return value;
   const original = behind.get(value);
@@ -139,25 +142,27 @@ export function dataOf(value: Plain): Plain {
   return mapOf(Object.entries(value).map(([key, member]) => [encodeKey(key), dataOf(member)]));
 }
 
-/** One text for everything that `paths` reach in `scope`: equal texts render equally. */
+/** A cache key for the values that `paths` read from `scope`. Scopes with equal keys render the same output. */
 export function readKey(scope: Record<string, unknown>, paths: readonly (readonly string[])[]): string {
   return paths.map((path) => canonicalJson(reached(scope, path))).join("\n");
 }
 
-/** Members that Liquid makes up for a map that has none of that name. */
+/** Properties that Liquid computes if a map has no key with that name. */
 const COMPUTED = new Set(["size", "first", "last"]);
 
-/** The data at `path`, or where the path leaves it (`list.size`) everything that was reached so far. */
+/**
+ * The data at `path`. If the path continues beyond the data, as in `list.size`, this is the last value that it reached.
+ */
 function reached(scope: Record<string, unknown>, path: readonly string[]): unknown {
   let value: unknown = scope;
   for (const [depth, member] of path.entries()) {
-    // An attribute that an agent lacks is as absent when its others change, as they do with each update.
+    // The key for a missing attribute must not depend on the other attributes, which change with each update.
     if (isPlainMap(value) && !Object.hasOwn(value, member) && !COMPUTED.has(member)) return ["absent at", depth];
     if (typeof value !== "object" || value === null || Array.isArray(value) || !Object.hasOwn(value, member)) {
       return ["left at", member, value === scope ? null : dataOf(value as Plain)];
     }
     value = (value as Record<string, unknown>)[member];
   }
-  // the data, not its view: the keys 22 and "22" look alike to a template and are not the same
+  // Use the data instead of its view, because the view does not distinguish the keys 22 and "22".
   return ["is", dataOf(value as Plain)];
 }

@@ -21,7 +21,7 @@ const SECTIONS = new Set(["receivers", "processors", "exporters", "connectors", 
 const isStructure = ([first = "", second, ...rest]: readonly string[]): boolean =>
   second === undefined ? SECTIONS.has(first) : first === "service" && second === "pipelines" && rest.length <= 1;
 
-/** As in the collector, a longer key wins over the map that it reaches into. */
+/** Expands `a::b` keys. As in the collector, they override the same key in a nested map. */
 function nested(map: TreeMap): TreeMap {
   const entries = Object.entries(map);
   return entries

@@ -15,18 +15,18 @@ const agent = (uid: string, change: Partial<Presence> = {}): Presence => ({
 const old = agent("old", { live: false });
 
 describe("a host that returned with a new UID", () => {
-  test("is known by name, credential and service, whatever the case of its name", () => {
+  test("is recognized by its case-insensitive name, credential and service", () => {
     const next = agent("new", { hostName: "WEB-1", firstSeenAt: at(6) });
     expect(findSuccessors([old, next])).toEqual(new Map([["old", "new"]]));
   });
   test.each([
-    ["the other one was there before it went away", { firstSeenAt: at(4) }],
-    ["the other one is away too", { firstSeenAt: at(6), live: false }],
+    ["the new agent appeared before the old one went offline", { firstSeenAt: at(4) }],
+    ["the new agent is offline too", { firstSeenAt: at(6), live: false }],
     ["another credential", { firstSeenAt: at(6), credential: "token:u" }],
     ["another service", { firstSeenAt: at(6), serviceName: "otelcol-k8s" }],
     ["another name", { firstSeenAt: at(6), hostName: "web-2" }],
     ["no name at all", { firstSeenAt: at(6), hostName: "" }],
-  ])("is not assumed: %s", (_name, change) => {
+  ])("is not recognized in this case: %s", (_name, change) => {
     expect(findSuccessors([old, agent("new", change)]).size).toBe(0);
   });
   test("a connected agent has no successor", () => {

@@ -13,7 +13,7 @@ export type Presence = {
   lastSeenAt: Date;
 };
 
-/** UID of the successor by UID. */
+/** Maps each replaced agent's UID to its successor's UID. */
 export function findSuccessors(agents: readonly Presence[]): Map<string, string> {
   const offline = new Set(agents.flatMap(({ live, hostName }) => (live === false ? hostName.toLowerCase() : [])));
   const newest = new Map<string, Presence>();

@@ -28,7 +28,7 @@ function childrenOf(template: Template): Template[] {
   }
 }
 
-/** Values and operators must take turns in the order in which they are written. */
+/** Values and operators must alternate in source order. */
 function orderProblem(tokens: readonly Token[]): string | undefined {
   let before: Token | undefined;
   let wantsValue = true;

@@ -8,7 +8,7 @@ import type { RenderWarning } from "./render-problem.ts";
 const BOOLEAN = /^(?:true|false)$/i;
 /** Longer digit strings are IDs. */
 const MAX_NUMBER_LENGTH = 32;
-/** How an author says that a string is meant. */
+/** A template that ends in `| append: ""` yields a string on purpose. */
 const AS_STRING = /\|\s*append:\s*(?:""|'')\s*-?\}\}\s*$/;
 const ONE_PARAMETER = /^\{\{-?\s*\.?parameters\.(\w+)\s*-?\}\}$/;
 

@@ -39,7 +39,9 @@ describe("values", () => {
     ["{{ '}}' }}", "}}"],
     ["{{ '{{' }} .x }}", "{{ .x }}"],
   ];
-  test.each(values)("%s", (text, value) => expect(render(text)).toEqual(value));
+  test.each(values)("the template %s renders to the expected value", (text, value) =>
+    expect(render(text)).toEqual(value),
+  );
 });
 
 describe("a leading dot is dropped where a path begins, nowhere else", () => {
@@ -57,10 +59,10 @@ describe("a leading dot is dropped where a path begins, nowhere else", () => {
     ["{{ 1 | plus: .5 }}", "{{ 1 | plus: .5 }}"],
     ["{{ .a", "{{ a"],
   ];
-  test.each(texts)("%s", (text, without) => expect(withoutLeadingDots(text)).toBe(without));
+  test.each(texts)("in %s", (text, without) => expect(withoutLeadingDots(text)).toBe(without));
 });
 
-describe("refused with an error for the author", () => {
+describe("a template is rejected with a TemplateError", () => {
   const refused: [string, string][] = [
     ["an undefined variable", "{{ agent.nope }}"],
     ["an unknown root", "{{ env.HOME }}"],
@@ -73,8 +75,8 @@ describe("refused with an error for the author", () => {
     ["a cycle", "{% cycle 'a', 'b' %}"],
     ["the clock", "{{ 'now' | date: '%s' }}"],
     ["another clock", "{{ 'now' | date_to_xmlschema }}"],
-    ["chance", "{{ parameters.list | sample }}"],
-    ["a filter that goes round the checks", "{{ parameters.list | raw }}!"],
+    ["randomness", "{{ parameters.list | sample }}"],
+    ["a filter that bypasses the checks", "{{ parameters.list | raw }}!"],
     ["text that is compiled while it renders", "{{ parameters.list | where_exp: 'x', 'x == agent.hostName' }}"],
     ["the prototype", "{{ agent.__proto__ }}"],
     ["a constructor", "{{ parameters.list.constructor }}"],
@@ -82,17 +84,17 @@ describe("refused with an error for the author", () => {
     ["a list inside a text", "x{{ parameters.list }}"],
     ["a map inside a text", "x{{ parameters.map }}"],
     ["a division by zero", "{{ 1 | divided_by: 0 }}"],
-    ["a number without end inside a text", "x{{ 1 | divided_by: 0 }}"],
-    ["a value that is none", "{{ '' | split: ',' | first }}"],
+    ["an infinite number inside a text", "x{{ 1 | divided_by: 0 }}"],
+    ["an undefined result", "{{ '' | split: ',' | first }}"],
     ["an open output", "{{ version"],
     ["an open tag", "{% if version"],
     ["a block without end", "{% if version %}x"],
-    ["nothing", "{{ }}"],
+    ["an empty output", "{{ }}"],
   ];
-  test.each(refused)("%s", (_, text) => expect(() => render(text)).toThrow(TemplateError));
+  test.each(refused)("if it has %s", (_, text) => expect(() => render(text)).toThrow(TemplateError));
 });
 
-describe("limited by counted work, not by time", () => {
+describe("step and size limits, unlike a time limit, are deterministic", () => {
   const doubling = (step: string): string => `{% assign s = 'x' %}{% for i in (1..99) %}${step}{% endfor %}{{ s }}`;
   const greedy: [string, string][] = [
     ["a long range", "{% for i in (1..99999999) %}{% endfor %}"],
@@ -114,7 +116,7 @@ describe("limited by counted work, not by time", () => {
     ["openings without end", "{{".repeat(400_000)],
     ["tags without end", "{% if true %}".repeat(70_000)],
   ];
-  test.each(greedy)("%s", (_, text) => {
+  test.each(greedy)("%s is rejected with the same message each time", (_, text) => {
     const messages = [1, 2].map(() => {
       try {
         return render(text);

@@ -25,13 +25,13 @@ const ROOTS: ReadonlySet<string> = new Set(["fleet", "parameters", "agent", "inv
 /** Step and size limits are deterministic across replicas. The time limit is a backstop. */
 const LIMITS = { parseLimit: 1_000_000, renderLimit: 10_000, memoryLimit: 2_000_000 };
 const MAX_STEPS = 100_000;
-/** Tags of one scalar: Liquid's time to refuse ones that nest grows with their square. */
+/** The maximum number of tags in one scalar. Liquid takes quadratic time to reject deeply nested tags. */
 const MAX_TAGS = 1_000;
 /** Characters that one scalar may render to. */
 const MAX_TEXT = 1_000_000;
 
 export type Compiled = {
-  /** Exactly one `{{ … }}`: its value keeps its type. */
+  /** True if the scalar is exactly one `{{ … }}`, whose value then keeps its type. */
   isValue: boolean;
   /** Paths of the variables that it reads from the scope, for example `["agent", "hostName"]`. */
   reads: readonly (readonly string[])[];
@@ -62,7 +62,9 @@ export function compileTemplate(text: string): Compiled {
   return { isValue, reads, render: (scope) => guard(() => toPlain(run(typedEngine, typed, scope))) };
 }
 
-/** Renders with the number of steps bounded, not only the time: a time limit alone cuts on a slow replica only. */
+/**
+ * Renders with a step limit. With only a time limit, a template could fail on a slow replica and succeed on a fast one.
+ */
 function run(engine: Liquid, templates: Template[], scope: object): unknown {
   const context = new Context(scope, engine.options, { sync: true }, { liquid: engine });
   const { renderLimit } = context;
@@ -82,7 +84,7 @@ function bounded(text: unknown): string {
   return text;
 }
 
-/** Compiles a fragment's `when`: true when the expression is, with an absent attribute counting as false. */
+/** Compiles a fragment's `when` expression. An absent attribute counts as false. */
 export function compileCondition(text: string): { reads: Compiled["reads"]; isTrue: (scope: object) => boolean } {
   if (hasTemplate(text) || /[%}]\}/.test(text)) {
     throw new TemplateError('must be an expression without braces, for example agent.os == "linux"');
@@ -111,7 +113,10 @@ function strictEngine(keepOutputType: boolean): Liquid {
   return engine;
 }
 
-/** A list or map inside a text would silently become something else. Counted, so that captures cannot double for ever. */
+/**
+ * Converts an output to text. Lists and maps are rejected, because Liquid would silently stringify them. The length
+ * counts toward the memory limit, so that captures cannot double a string forever.
+ */
 function textOf(this: { context: Context }, value: unknown): string {
   if (typeof value === "object" && value !== null) {
     throw new TemplateError("a list or map cannot be part of a string; make the whole value a single {{ … }}");
@@ -137,7 +142,7 @@ function guard<T>(work: () => T): T {
   }
 }
 
-/** Liquid appends where it was: our own place is better, the file is known to the caller. */
+/** Strips the position that Liquid appends to its message, because the caller reports the position in the YAML file. */
 const explain = (error: Error): string => error.message.replace(/,? ?(?:file:.*?, )?line:\d+, col:\d+$/s, "");
 
 /** Converts a filter's result to plain data. A missing value does not silently become null. */
@@ -172,7 +177,7 @@ function readsOf(templates: Template[], source: string): string[][] {
  */
 const LITERAL_INDEX = /\[\s*(?:\(|(?:true|false|nil|null|empty|blank)\b)/;
 
-/** `a[b.c].d` reads `a`: what follows depends on data. */
+/** The index of the first segment that depends on data. For example, `a[b.c].d` counts as reading all of `a`. */
 function firstComputed(segments: readonly unknown[]): number {
   const at = segments.findIndex((segment) => typeof segment === "object");
   return at === -1 ? segments.length : at;
@@ -213,10 +218,10 @@ const closeOf = (text: string, open: number): number => {
   return end === -1 ? text.length : end + 2;
 };
 
-/** As Liquid reads them: braces inside quotes do not close an output. */
+/** Matches one output. As in Liquid, braces inside quotes do not close it. */
 const OUTPUT = /\{\{(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^"'}]|\}(?!\}))*\}\}/sy;
 
-/** Quoted text stays; outside of it a dot before a name that follows no name is a leading one. */
+/** Removes each dot that starts a path, and leaves quoted text unchanged. */
 const rewriteBlock = (block: string): string =>
   block.replace(
     /"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|(^\{[{%]-?|[\s([|:,=<>!]|\.\.)\.(?=[A-Za-z_])/gs,

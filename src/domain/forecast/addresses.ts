@@ -2,9 +2,9 @@
 export type Address = {
   scheme: string;
   user: string;
-  /** Equal for two spellings of one address. Has the path and query. */
+  /** The normalized host, port, path and query. It is only compared, never shown. */
   place: string;
-  /** Host and port. Undefined if they cannot be told from the rest with certainty. */
+  /** Host and port. Undefined if they cannot be reliably separated from the rest. */
   shown: string | undefined;
 };
 

@@ -7,7 +7,7 @@ import { MILLISECOND, timeText } from "../pipeline-test/times.ts";
 import type { Mentioned } from "./mentioned-names.ts";
 import { RECEIVER_MARK } from "./tally.ts";
 
-/** No user has this service, so a forecast never names it. */
+/** The service name of the built-in sample. It is not a user's service, so a forecast never reports it as lost. */
 export const BUILT_IN_SERVICE = "myrctl-sample";
 
 type Attributes = Record<string, unknown>;
@@ -124,7 +124,7 @@ function recordsOf(signal: "logs" | "spans", type: string, clock: Clock): ShortF
     ["DEBUG", "cache miss for order 42"],
     ["INFO", "order 42 accepted"],
     ["INFO", "GET /health 200"],
-    // For masking rules.
+    // Contains sensitive-looking values, to exercise masking rules.
     ["INFO", "card 4111111111111111 of kim@example.com from 192.0.2.7, password=sample"],
     ["WARN", "slow query took 3 s"],
     ["ERROR", "payment failed: timeout"],

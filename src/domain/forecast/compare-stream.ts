@@ -7,14 +7,14 @@ import { isSampler, type Step } from "./stand-ins.ts";
 import type { Tally } from "./tally.ts";
 
 export type Pair<T> = { before: T; after: T };
-/** `own`: the output for the user's sample. `all`: with that for the built-in sample. */
+/** `own` is the output for the user's sample. `all` also includes the output for the built-in sample. */
 export type Observed = End & { oldId: string; routes: Pair<Route | undefined>; own: Pair<Tally>; all: Pair<Tally> };
 export type Context = {
   input: Tally;
   steps: Pair<ReadonlyMap<string, Step>>;
   covered: ReadonlySet<string>;
   oldIds: ReadonlyMap<string, string>;
-  /** With a file of real data, readers must be told what does not come from it. */
+  /** True if the user gave a sample file. Findings that come only from the built-in sample are then marked. */
   hasFile: boolean;
 };
 
@@ -23,7 +23,7 @@ export type Figures = {
   /** Relative changes: -0.38 is 38% less. */
   items: number;
   bytes: number;
-  /** What the exporter got of the sample before the change. */
+  /** The sample's items and bytes that reached the exporter before the change. */
   sampleItems: number;
   sampleBytes: number;
   /** Receivers that also feed the exporter, and that the sample does not cover. */
@@ -40,7 +40,7 @@ export type StreamForecast = End & {
   findings: Finding[];
 };
 
-/** Fewer survivors of a random sampler give no usable share. */
+/** If fewer records pass a random sampler, the percentage is too noisy to report. */
 const MIN_SURVIVORS = 30;
 
 export function compareStream(observed: Observed, context: Context): StreamForecast {
@@ -54,7 +54,7 @@ export function compareStream(observed: Observed, context: Context): StreamForec
   const hasOwn = own.before.items + own.after.items > 0;
   const isSampled = hasOwn && [...steps.before, ...steps.after].some((it) => it.runs && isSampler(it.id));
   const isResampled = differ(steps, isSampler);
-  // Another sampler keeps other records, and about as many of them is no change.
+  // A changed sampler keeps different records, so a small difference in their number is only noise.
   const isNoise =
     isSampled &&
     isResampled &&
@@ -132,7 +132,7 @@ function differ(steps: Pair<Step[]>, isOfKind: (id: string) => boolean): boolean
 function isVolatile(field: string, steps: Pair<Step[]>): boolean {
   const all = [...steps.before, ...steps.after];
   const connectors = all.filter(({ id }) => CONVERTING_CONNECTORS.has(typeOf(id)) || isSpanMetrics(id));
-  // Such a connector stamps what it emits, and all but one emit once for each batch.
+  // These connectors set their own timestamps. Except for span metrics, their values also depend on the batching.
   if (connectors.length > 0 && field === "field time") return true;
   if (field === "field value" && connectors.some(({ id }) => !isSpanMetrics(id))) return true;
   if (connectors.length === 0 && differ(steps, selects) && !differ(steps, (id) => !selects(id))) return true;

@@ -213,7 +213,7 @@ it.each([
   [{ include: ["a", "b"], exclude: [] }, []],
   [{ include: ["b"], exclude: ["x"] }, ["receiver_narrowed"]],
   [{ include: ["a"], exclude: ["x", "y"] }, ["receiver_narrowed"]],
-])("knows whether %j may read fewer files", (settings, codes) => {
+])("detects whether a receiver with %j may read fewer files", (settings, codes) => {
   const service = { pipelines: { logs: { receivers: ["file_log"], exporters: ["debug"] } } };
   const config = (file_log: PlainMap): PlainMap => ({ receivers: { file_log }, exporters: { debug: {} }, service });
   const effects = configEffects(config({ include: ["a"], exclude: ["x"] }), config(settings));

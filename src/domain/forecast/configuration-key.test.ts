@@ -22,7 +22,7 @@ function keyOf({ base, child, fleet, metadata }: Edit): string {
   return configurationKey(objects, own, (bytes) => hash("sha256", bytes, "buffer"));
 }
 
-test("the key stays as released, because repositories hold it", () => {
+test("the key is the same as in earlier releases, because repositories store it", () => {
   expect(keyOf({})).toMatchInlineSnapshot(`"a26d8df19974"`);
 });
 
@@ -37,6 +37,6 @@ test.each<[Edit, boolean]>([
   [{ child: { fragments: [{ ...FRAGMENT, when: "true" }] } }, false],
   [{ fleet: { parameters: { a: 2 } } }, false],
   [{ metadata: { labels: { team: "a" } } }, false],
-])("%j keeps the key: %s", (edit, isSame) => {
+])("the edit %j keeps the key: %s", (edit, isSame) => {
   expect(keyOf(edit) === keyOf({})).toBe(isSame);
 });

@@ -4,7 +4,7 @@ import type { Blueprint, Fleet, GitObject } from "../gitops/kinds.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 
 /**
- * 12 hexadecimal digits over what determines the fleet's collector configuration in Git. Forecasts in repositories hold
+ * A 12-digit hexadecimal hash of the Git inputs of the fleet's collector configuration. Forecasts in repositories store
  * this key, so the computation must not change.
  */
 export function configurationKey(

@@ -21,7 +21,7 @@ const LOGIN = /^(?:user|username|client_id|role_arn|mechanism)$|(?:token|passwor
 const TRANSPORT_HEADER = /^(?:user-agent|accept|(?:accept|content)-encoding|connection)$/;
 const SIGNAL_KEY = /^(logs|metrics|traces|profiles)(?:_|$)/;
 
-/** `signals`: those that the component carries. Settings for other signals have no effect. */
+/** `signals` are the signals that the component carries. Settings for other signals have no effect. */
 export function factsOf(settings: unknown, extensions: unknown, signals: readonly string[]): Fact[] {
   const visit = (value: unknown, path: readonly string[]): Fact[] => {
     const key = path.at(-1) ?? "";

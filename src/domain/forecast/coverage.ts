@@ -1,4 +1,4 @@
-/** What a forecast could not see. */
+/** Reports the changes and pipelines that a forecast does not cover. */
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { BYPASSED_PROCESSORS, typeOf } from "../pipeline-test/components.ts";
 import { mapAt, OTLP, without } from "../pipeline-test/otlp.ts";
@@ -59,7 +59,7 @@ export function coverageOf(
   };
 }
 
-/** Those that were edited, or added to or removed from a signal's pipelines. */
+/** The processors and connectors that were edited, or added to or removed from a signal's pipelines. */
 function changedSteps({ before, after }: Revisions, steps: Steps): Step[] {
   const [was = [], is = []] = (
     [

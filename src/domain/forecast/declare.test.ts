@@ -46,7 +46,7 @@ test.each([
   ],
   ["one line", "spec: {dataFlow: {window: 10s}, healthWait: 1m} # short\n"],
   ["an anchor", "spec:\n  dataFlow: &flow\n    window: 10s\n"],
-])("adds to %s, keeps the rest, and replaces its own entries", (_, spec) => {
+])("adds the forecast to a policy with %s, keeps the rest, and replaces its own entries", (_, spec) => {
   for (const newline of ["\n", "\r\n"]) {
     const other = "\uFEFFkind: Fleet\nmetadata: {name: careful}\nspec: {dataFlow:    {}}\n---\n";
     const text = `${other}${HEAD}${spec}`.replaceAll("\n", newline);
@@ -65,6 +65,6 @@ test.each([
 });
 
 test.each(["x: &flow {}\nspec: {dataFlow: *flow}", "x: &flow {}\nspec: {dataFlow: {<<: *flow}}", "spec: {}"])(
-  "leaves %j alone",
+  "does not edit the policy %j, which has no dataFlow map of its own",
   (spec) => expect(write(HEAD + spec)).toBeUndefined(),
 );

@@ -27,8 +27,8 @@ export const declarationsOf = (
   });
 
 /**
- * Replaces the forecast entries for which `isObsolete` holds. Undefined unless the policy has a `dataFlow` map of its own,
- * as opposed to an alias or a merge key.
+ * Replaces the forecast entries for which `isObsolete` is true. Undefined unless the policy has a `dataFlow` map of its
+ * own, as opposed to an alias or a merge key.
  */
 export function withDeclarations(
   text: string,
@@ -84,7 +84,7 @@ function edit(
   Object.assign(list, { items: [...kept, ...made], flow: false });
   map.set("expected", list);
   if (list.items.length === 0) map.delete("expected");
-  // These lie outside the replaced text.
+  // The map's comments and anchor are outside the replaced text, so they must not be emitted again.
   return Object.assign(map, { comment: null, commentBefore: null, anchor: undefined, spaceBefore: false });
 }
 

@@ -28,7 +28,7 @@ test.each<[string, Logs, string[]]>([
   ["partly merged", [...logs(201, "cart"), ...logs(4, "checkout")], ["attribute_changed"]],
   ["thinned out", [...logs(3, "cart"), ...logs(1, "checkout")], []],
   ["doubled", [...CART, ...CART, ...CHECKOUT, ...CHECKOUT], []],
-])("tells services apart that are %s", (_, after, expected) => {
+])("reports the expected findings for services that are %s", (_, after, expected) => {
   expect(codes([...CART, ...CHECKOUT], after)).toEqual(expected);
 });
 

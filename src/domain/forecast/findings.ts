@@ -1,4 +1,7 @@
-/** What disappears from one exporter's data, or changes in it. The texts hold no values but service and metric names. */
+/**
+ * What disappears from one exporter's data, or changes in it. The messages contain no attribute values, except for
+ * service and metric names.
+ */
 import { changeText } from "../rollout/data-flow-gate/forecasts.ts";
 import { BUILT_IN_SERVICE } from "./built-in-sample.ts";
 import type { Signal } from "../pipeline-test/test-schema.ts";
@@ -22,7 +25,7 @@ const MAX_NAME_LENGTH = 100;
 const MAX_SERVICES = 3;
 /** A share of fewer items is too coarse to show. */
 export const MIN_ITEMS = 100;
-/** With this many expected survivors, none survives once in 22,000 times. */
+/** If this many items are expected to pass a sampler, the chance that none passes is 1 in 22,000. */
 const SURVIVORS = 10;
 
 export function namesText(names: readonly string[]): string {
@@ -35,7 +38,9 @@ export function namesText(names: readonly string[]): string {
 const finding = (code: string, names: readonly string[], one: string, many: string): Finding[] =>
   names.length === 0 ? [] : [{ code, message: (names.length === 1 ? one : many).replace("@", () => namesText(names)) }];
 
-/** The names that had enough items for their absence to be no accident. */
+/**
+ * The names that are missing after the change, except those so rare that a sampler could have dropped them by chance.
+ */
 function vanished({ before, after, isSampled }: Comparison, of: (tally: Tally) => Map<string, number>): string[] {
   const least = isSampled ? (SURVIVORS * before.items) / Math.min(before.items, after.items) : 1;
   const left = of(after);
@@ -68,16 +73,21 @@ export function findingsOf(it: Comparison): Finding[] {
   ];
 }
 
-/** Only then does a missing service name mean that its data is gone. */
+/**
+ * Whether the change leaves `service.name` intact. Only then does a missing service name mean that its data is gone.
+ */
 const keepsServices = (it: Comparison): boolean => !isStripped(it, SERVICE_FIELD) && !hasOtherValues(it, SERVICE_FIELD);
 
-/** Items that had the field now lack it. Dropping items cannot cause this, and neither can doubling them. */
+/** Whether items that had the field now lack it. Dropping items cannot cause this, and neither can doubling them. */
 function isStripped({ before, after }: Comparison, field: string): boolean {
   const [had, has] = [before, after].map(({ fields }) => fields.get(field)?.items ?? 0) as [number, number];
   return has < had && after.items - has > before.items - had;
 }
 
-/** Some values are gone, and others have taken their place. Choosing other items of the input does not count. */
+/**
+ * Whether some of the field's values were replaced by others. A filter that only selects different input items does not
+ * count.
+ */
 function hasOtherValues({ before, after, input, isVolatile }: Comparison, field: string): boolean {
   const [was, is, given] = [before, after, input].map(({ fields }) => fields.get(field));
   if (was === undefined || is === undefined || isVolatile(field)) return false;
@@ -89,11 +99,11 @@ function hasOtherValues({ before, after, input, isVolatile }: Comparison, field:
       is.items === was.items &&
       [...was.values].some(([value, items]) => is.values.get(value) !== items)
     );
-  // A value that a processor set may also give way to the sender's own.
+  // Check removed values too, because the sender's own value may replace one that a processor used to set.
   return [...gone, ...fresh].some((value) => given?.values.has(value) !== true);
 }
 
-/** Those of a dropped metric or receiver go without saying. */
+/** The fields that disappear, except those of a dropped metric or receiver, which is already reported. */
 function vanishedFields(it: Comparison): string[] {
   const { before, after } = it;
   const isRenaming = [
@@ -130,7 +140,7 @@ function fieldFindings(it: Comparison): Finding[] {
   });
 }
 
-/** The services that lose most items, but not all. Only for a sample that supports figures. */
+/** The services with the largest partial losses. Call it only for a sample that supports figures. */
 export function largestLosses(it: Comparison): Finding[] {
   const { signal, before, after } = it;
   if (before.services.size < 2 || !keepsServices(it)) return [];

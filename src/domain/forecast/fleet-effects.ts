@@ -7,7 +7,10 @@ import { plural } from "../plural.ts";
 import type { FleetEffect } from "../api-schemas/plan.ts";
 import { configEffects, needText, NEW_REFERENCE, newReferences, type ConfigEffect } from "./config-effects.ts";
 
-/** Hosts with the same two configurations. `effects` null: they have none from Myriarch yet. */
+/**
+ * A group of hosts with the same old and new configuration. `effects` is null if they have no configuration from
+ * Myriarch yet.
+ */
 export type Compared = { hosts: number; effects: ConfigEffect[] | null; references: string[] };
 
 /** `before` is empty for a host that has no configuration from Myriarch. */
@@ -24,7 +27,7 @@ function configIn(text: string): PlainMap {
 
 /**
  * The order in which to compare. Hosts differ in values far more often than in pipelines, so each size of configuration
- * gets a turn before any gets a second one. `pairs`: most frequent first.
+ * gets a turn before any gets a second one. `pairs` must be sorted by frequency, highest first.
  */
 export function mostDifferentFirst<T>(pairs: readonly T[], sizeOf: (pair: T) => number): T[] {
   return [...Map.groupBy(pairs, (it) => Math.floor(sizeOf(it) / 16)).values()]
@@ -33,7 +36,7 @@ export function mostDifferentFirst<T>(pairs: readonly T[], sizeOf: (pair: T) => 
     .map(({ pair }) => pair);
 }
 
-/** `restarts`: see `AddedReferences`. `report` null: the host has sent none. */
+/** For `restarts`, see `AddedReferences`. `report` is null if the host has not sent one. */
 export type NeedingHost = { restarts: boolean; report: ReferenceReport | null };
 
 export function referenceEffect(reference: string, needing: readonly NeedingHost[]): FleetEffect {
@@ -58,7 +61,7 @@ export function referenceEffect(reference: string, needing: readonly NeedingHost
 const MAX_PER_CODE = 10;
 const MAX_MESSAGE_CHARS = 300;
 
-/** `hosts`: all whose configuration changes. `needs`: the effects of `referenceEffect`. */
+/** `hosts` is the number of hosts whose configuration changes. `needs` are results of `referenceEffect`. */
 export function fleetEffects(
   hosts: number,
   compared: readonly Compared[],

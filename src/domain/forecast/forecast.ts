@@ -19,7 +19,7 @@ type Side = keyof Pair<unknown>;
 export type RunCollector = (side: Side, spec: TestSpec) => Runner["run"];
 export type Forecast = { streams: StreamForecast[]; effects: Finding[]; notes: Finding[] };
 
-/** Only the new revision fails on the sample. The message's lines after the first can quote the data. */
+/** Thrown if only the new revision fails on the sample. The message's lines after the first can quote the data. */
 export class FailsNow extends CannotTest {
   readonly suspects: string[];
 
@@ -29,7 +29,7 @@ export class FailsNow extends CannotTest {
   }
 }
 
-/** By `keyOf` an exporter. */
+/** Keyed by `keyOf(exporter)`. */
 type Output = Map<string, Tally>;
 type Result = Pair<Output> & { isBuiltIn: boolean };
 
@@ -81,7 +81,7 @@ export async function forecastOf(
 async function runBoth(run: Run, revisions: Revisions, isLarge: boolean, runCollector: RunCollector): Promise<Result> {
   const outputOf = async (side: Side, graph: Graph, feeds: Feed[]): Promise<Output> => {
     const spec = runnableSpec(stepsOf(graph, run.settings, isLarge), run.settings);
-    // The harness's notes can quote the input.
+    // The harness's notes are discarded, because they can quote the user's data.
     const captured = await runPipelines(graph, spec, feeds, {
       run: runCollector(side, spec),
       note: () => undefined,
@@ -95,7 +95,7 @@ async function runBoth(run: Run, revisions: Revisions, isLarge: boolean, runColl
     outputOf("before", before, feedsFor(before, run.feeds, oldIds)),
     outputOf("after", after, feedsFor(after, run.feeds)),
   ] as const;
-  // Both collectors must have ended before an error leaves.
+  // Wait for both collectors to exit before throwing an error.
   const [, now] = await Promise.allSettled(outputs);
   const old = await outputs[0];
   if (now.status === "rejected" && now.reason instanceof CannotTest)

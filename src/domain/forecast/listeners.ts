@@ -14,7 +14,10 @@ const PROTOCOL_PORTS = new Map<string, Record<string, number>>([
   ["loki", { grpc: 3600, http: 3500 }],
   ["skywalking", { grpc: 11800, http: 12800 }],
 ]);
-/** Null: the type has no default. The `endpoint` of other types is a server that they poll. */
+/**
+ * Default ports of listening receivers, or null if the type has none. For unlisted types, `endpoint` is a server that
+ * they poll.
+ */
 const PORTS = new Map<string, number | null>(
   Object.entries({
     awsfirehose: 4433,
@@ -38,7 +41,7 @@ const PORTS = new Map<string, number | null>(
   }),
 );
 
-/** `type`: see `currentType`. */
+/** `type` must be normalized with `currentType`. */
 export function listenersOf(type: string, settings: unknown): Listener[] {
   const ports = PROTOCOL_PORTS.get(type);
   const protocols = valueAt(settings, ["protocols"]);

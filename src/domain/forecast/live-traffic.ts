@@ -6,12 +6,15 @@ import { FLOW_TIMING, HISTORY_SAMPLES, perSecond, type FlowSample } from "../dat
 import type { ExporterTraffic } from "../api-schemas/plan.ts";
 
 export const TRAFFIC_MS = 24 * HOUR_MS;
-/** For all fleets of a preview, besides each host's latest report. */
+/** The number of stored samples to read for a whole preview, in addition to each host's latest report. */
 const MAX_SAMPLES = 10_000;
-/** Hosts choose their exporter IDs. */
+/** Limited because exporter IDs come from hosts. */
 const MAX_EXPORTERS = 100;
 
-/** The slots to read from each host's ring of samples. They are spread over it, so that few still cover its time. */
+/**
+ * The slots to read from each host's ring of samples. They are evenly spaced, so that even a few cover the ring's whole
+ * period.
+ */
 export function slotsFor(hosts: number): number[] {
   const count = Math.min(HISTORY_SAMPLES, Math.ceil(MAX_SAMPLES / hosts));
   return Array.from({ length: count }, (_, at) => Math.floor((at * HISTORY_SAMPLES) / count));
@@ -45,7 +48,10 @@ const add = (a: ExporterTraffic, b: ExporterTraffic): ExporterTraffic => ({
   bytesPerSecond: a.bytesPerSecond === null || b.bytesPerSecond === null ? null : a.bytesPerSecond + b.bytesPerSecond,
 });
 
-/** Takes the item rates from the fleet's history if that covers more than the hosts' samples. It has no bytes, so items keep their size. */
+/**
+ * Takes the item rates from the fleet's history if that covers more than the hosts' samples. The history has no byte
+ * counts, so the byte rate keeps the samples' size per item.
+ */
 export function withHistory(
   traffic: readonly ExporterTraffic[],
   periods: readonly Period[],

@@ -10,7 +10,7 @@ export type Mentioned = { services: string[]; metrics: string[]; attributes: str
 type Mention = [kind: keyof Mentioned, name: unknown];
 
 const MAX_OF_EACH = 50;
-/** Not a pattern or a reference. */
+/** Matches a literal name, but not a pattern or a reference. */
 const NAME = /^[A-Za-z][\w./: -]{0,127}$/;
 const IN_STATEMENTS: [keyof Mentioned, RegExp][] = [
   ["services", /\["service\.name"\]\s*[=!]=\s*"([^"]+)"/g],

@@ -1,7 +1,9 @@
 /** The validation warnings that a revision adds. */
 import type { Issue } from "../gitops/issue-codes.ts";
 
-/** An edit elsewhere moves a warning to another line, list index or file. */
+/**
+ * Identifies a warning without its position, because an unrelated edit can move it to another line, list index or file.
+ */
 const keyOf = ({ code, kind, name, file, path, message }: Issue): string =>
   JSON.stringify([code, kind, name ?? file, path, message]).replaceAll(/\[\d+\]|\bline \d+/g, "");
 

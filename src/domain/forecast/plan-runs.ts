@@ -17,7 +17,7 @@ export type Samples = { files: readonly SampleFile[]; tests: readonly TestInput[
 export type Revisions = { before: Graph; after: Graph; oldIds: ReadonlyMap<string, string> };
 /** One start of a collector for each revision. */
 export type Run = { isBuiltIn: boolean; settings: Settings; feeds: Feed[] };
-/** `covered`: the keys of the receivers for which the user's data stands. `unused`: files that no pipeline takes. */
+/** `covered`: the keys of the receivers that the user's sample represents. `unused`: files that no pipeline takes. */
 export type RunPlan = { runs: Run[]; covered: Set<string>; unused: string[] };
 
 export function receiversOf({ before, after, oldIds }: Revisions): End[] {
@@ -64,7 +64,7 @@ export function planRuns(revisions: Revisions, { files, tests }: Samples, nowMs:
 const endsOfFeed = ({ receiver: id, lines, payloads }: Feed): End[] =>
   lines === undefined ? payloads.map(({ signal }) => ({ id, signal })) : [{ id, signal: "logs" }];
 
-/** A file does not say which receiver its data came from. It stands for all that feed the same pipelines. */
+/** A file does not say which receiver its data came from. It represents all receivers that feed the same pipelines. */
 function placesOf(file: SampleFile, revisions: Revisions): { feed: Feed; covers: End[] }[] {
   const { before, after, oldIds } = revisions;
   const inBefore = (it: End): string[] => pipelinesOf(before, { ...it, id: oldIds.get(it.id) ?? it.id });

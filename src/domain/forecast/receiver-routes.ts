@@ -1,4 +1,4 @@
-/** The ways that a receiver's data takes to the exporters, through pipelines and connectors. */
+/** The routes that a receiver's data takes to the exporters, through pipelines and connectors. */
 import { selects, typeOf } from "../data-flow/components.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
@@ -16,7 +16,7 @@ export type Route = {
 
 /** These connectors choose among their pipelines. */
 const BRANCHING = new Set(["routing", "failover", "roundrobin"]);
-/** For one pipeline and exporter. Chained connectors can multiply the ways without bound. */
+/** The limit for one pipeline and exporter. Chained connectors can multiply the routes without bound. */
 const MAX_ROUTES = 16;
 
 export function createRouteReader(wiring: Wiring): (receiver: string, signal: string) => Route[] {
@@ -43,7 +43,7 @@ export function createRouteReader(wiring: Wiring): (receiver: string, signal: st
   const routesOf = (pipeline: Pipeline): Route[] => {
     const found = known.get(pipeline);
     if (found !== undefined) return found;
-    // Ends a cycle, which the collector refuses.
+    // This placeholder stops the recursion if pipelines form a cycle, which the collector would reject.
     known.set(pipeline, []);
     const filters = pipeline.processors
       .filter(selects)
@@ -59,7 +59,10 @@ export function createRouteReader(wiring: Wiring): (receiver: string, signal: st
     (fedBy.get(receiver) ?? []).flatMap(({ pipeline }) => (pipeline.signal === signal ? routesOf(pipeline) : []));
 }
 
-/** How often one item is certain to arrive. Ways with different filters may share the items, so they count once. */
+/**
+ * How many copies of one item are certain to arrive. Routes with different filters may select different items, so they
+ * count once.
+ */
 export function copiesOf(all: readonly Route[]): number {
   const routes = all.slice(0, MAX_ROUTES);
   const alsoTaken = (route: Route): Route[] =>

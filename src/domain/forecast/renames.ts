@@ -6,7 +6,7 @@ import { listenersOf, type Listener } from "./listeners.ts";
 import { currentType, usedIds, wiringOf, type Wiring } from "./used-components.ts";
 
 type Kind = "receivers" | "exporters";
-/** A receiver or exporter. `place`, `identity` and `settings` can hold secrets, so they are only compared. */
+/** A receiver or exporter. `place`, `identity` and `settings` can contain secrets, so they are only compared. */
 export type Terminal = {
   id: string;
   type: string;
@@ -17,11 +17,11 @@ export type Terminal = {
   /** Its place, tenant and credentials. */
   identity: string;
   settings: string;
-  /** Tells apart components that are otherwise equal. */
+  /** The signals that the component carries, which distinguish otherwise equal components. */
   signals: string;
 };
 
-/** Those of one signal, or of all. */
+/** The receivers or exporters that pipelines use for `signal`, or for any signal if it is omitted. */
 export const terminalsOf = (wiring: Wiring, kind: Kind, signal?: string): Terminal[] =>
   usedIds(wiring, kind, signal).map((id) => {
     const type = currentType(kind, id);
@@ -48,7 +48,7 @@ export const terminalsOf = (wiring: Wiring, kind: Kind, signal?: string): Termin
 type Likeness = (it: Terminal) => string;
 const nameOf: Likeness = ({ id, type }) => `${type}/${id.split("/").slice(1).join("/")}`;
 
-/** The closest likeness comes first. */
+/** Keys for matching an old component with a new one, strictest first. */
 const SAME_PLACE: readonly Likeness[] = [
   (it) => `${it.id} ${it.identity}`,
   (it) => `${nameOf(it)} ${it.identity}`,
@@ -59,10 +59,10 @@ const SAME_PLACE: readonly Likeness[] = [
   (it) => `${it.signals} ${it.place}`,
   (it) => it.place,
 ];
-/** Also pairs a component that keeps its name and moves. */
+/** Also matches a component that keeps its name but changes its source or destination. */
 export const SAME_PLACE_OR_NAME: readonly Likeness[] = [...SAME_PLACE, nameOf];
 
-/** Old to new. Each component is in at most one pair. */
+/** Maps old components to new ones. Each component is in at most one pair. */
 export function pairUp(
   before: readonly Terminal[],
   after: readonly Terminal[],

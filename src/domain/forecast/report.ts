@@ -27,9 +27,9 @@ export type StreamChange = {
 export type FleetForecast = { fleet: string; streams: StreamChange[]; effects: Finding[]; notes: Finding[] };
 
 const DAY_SECONDS = 86_400;
-/** Batching alone moves the size a little. */
+/** Smaller relative changes are ignored. Batching alone changes the byte size slightly. */
 const LEAST = { items: 0.005, bytes: 0.02 };
-/** Configurations whose shares differ by more have no common figure. */
+/** If the item changes of a fleet's configurations differ by more than this, no figure is reported for the fleet. */
 const AGREEMENT = 0.02;
 
 const hasChanged = ({ items, bytes }: Figures): boolean =>
@@ -57,7 +57,7 @@ export function reportOf(fleet: string, variants: readonly Variant[], rates: rea
   };
 }
 
-/** A line that holds for only some configurations names their sample agents. */
+/** A line that applies to only some configurations names their sample agents. */
 export function merged<T extends { agents: string[] }>(
   variants: readonly T[],
   linesOf: (variant: T) => Finding[],
@@ -113,7 +113,7 @@ const TRENDS: Partial<Record<Trend, string>> = {
 function headlineOf(stream: StreamForecast, change: StreamChange | undefined): Finding[] {
   const { id, signal, trend, figures, isBuiltIn } = stream;
   const daily = dailyText(change);
-  // The configurations alone already say that the exporter is gone.
+  // `configEffects` already reports the removed exporter.
   if (trend === "removed" && daily === "") return [];
   const subject = `${signal} to ${id}`;
   if (figures === undefined || !hasChanged(figures)) {

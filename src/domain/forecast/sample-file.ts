@@ -1,10 +1,10 @@
-/** Reads what the collector's file exporter wrote. Messages never quote the file, because it holds users' data. */
+/** Reads what the collector's file exporter wrote. Messages never quote the file, because it contains users' data. */
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapsAt, OTLP, parseJson, type Payload } from "../pipeline-test/otlp.ts";
 import { SIGNALS, type Signal } from "../pipeline-test/test-schema.ts";
 import { pointsOf } from "./tally.ts";
 
-/** Of all the files of one fleet together. */
+/** The limit for all sample files of one fleet together. */
 export const MAX_SAMPLE_BYTES = 128 * 2 ** 20;
 /** Requests of this size are quick to send, and far below a receiver's size limit. */
 const REQUEST_CHARACTERS = 2 ** 20;

@@ -6,7 +6,7 @@ import { pairUp, SAME_PLACE_OR_NAME, terminalsOf, type Terminal } from "./rename
 import { copiesOf, createRouteReader, type Route } from "./receiver-routes.ts";
 import type { Wiring } from "./used-components.ts";
 
-/** A function gets the names of all signals that have this effect. */
+/** If `message` is a function, it is called with the names of all signals that have this effect. */
 export type SignalEffect = { code: string; message: string | ((signals: string) => string) };
 
 type Sides = { before: Terminal[]; after: Terminal[]; pairs: Map<Terminal, Terminal> };
@@ -26,7 +26,7 @@ function sidesOf(old: Wiring, now: Wiring, kind: "receivers" | "exporters", sign
   return { before, after, pairs };
 }
 
-/** Two scrapers without an address can still read different things. */
+/** Receivers must also have equal settings, because two scrapers without an address can read different things. */
 const isTwin = (kind: string, a: Terminal, b: Terminal): boolean =>
   a.identity === b.identity && (kind === "exporters" || a.settings === b.settings);
 

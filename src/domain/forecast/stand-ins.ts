@@ -1,6 +1,6 @@
 /**
- * Makes any configuration runnable without a written test. What cannot run is passed through, and the forecast says which
- * figures that spoils.
+ * Makes any configuration runnable without a written test. Components that cannot run are replaced by pass-through
+ * stubs, and the forecast reports which figures are unavailable as a result.
  */
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import {
@@ -18,10 +18,10 @@ import { mapAt } from "../pipeline-test/otlp.ts";
 import type { TestSpec } from "../pipeline-test/test-schema.ts";
 
 export type Settings = Pick<TestSpec, "env" | "providers" | "stubs" | "featureGates">;
-/** A processor or connector. `text` is its settings, and equal after a rename. */
+/** A processor or connector. `text` is its type and settings, so it does not change with a rename. */
 export type Step = { id: string; text: string; runs: boolean; noFigure?: string };
 
-/** They take any text where a reference stands, and drop nothing because of it. */
+/** Processors that can run with a placeholder for an unset reference, because its value never makes them drop data. */
 const TAKES_PLACEHOLDERS = words("attributes metricstransform resource transform");
 const KEEPS_COUNTS = new Set([...BYPASSED_PROCESSORS, ...DETECTORS, "batch"]);
 const REFERENCE = /(?<!\$)\$\{(?:(?:env:)?([A-Za-z_]\w*)|(?!env:|yaml:)([A-Za-z][\w+.-]+:[^{}]*))\}/g;

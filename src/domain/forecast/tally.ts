@@ -1,11 +1,13 @@
-/** Counts what a stream of OTLP requests holds. Attribute values are kept only to be compared, and are never shown. */
+/**
+ * Counts the contents of a stream of OTLP requests. Attribute values are kept only to be compared, and are never shown.
+ */
 import { compareText, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapAt, mapsAt, METRIC_TYPES, OTLP, parseJson, type Payload } from "../pipeline-test/otlp.ts";
 import type { Signal } from "../pipeline-test/test-schema.ts";
 import { otlpSize } from "./otlp-size.ts";
 
 type Counts = Map<string, number>;
-/** `metrics`: those whose points have the field. */
+/** `metrics` names the metrics whose points have the field. */
 type FieldTally = { items: number; values: Counts; metrics: Set<string> };
 export type Tally = {
   /** Log records, spans or data points. */
@@ -17,7 +19,7 @@ export type Tally = {
   metrics: Counts;
   /** Items of the built-in sample, by the receiver that got them. */
   receivers: Counts;
-  /** By a label such as `resource attribute host.name`. */
+  /** Keyed by a label such as `resource attribute host.name`. */
   fields: Map<string, FieldTally>;
 };
 export type Request = Payload & { headers?: Record<string, string> };
@@ -26,7 +28,10 @@ type Field = [label: string, value: unknown];
 export const SERVICE_FIELD = "resource attribute service.name";
 /** The built-in sample has its receiver's ID in the scope version, which processors rarely touch. */
 export const RECEIVER_MARK = "myrctl:";
-/** In the values of the headers that a sample's requests have. The configurations alone tell about other headers. */
+/**
+ * Marks the header values that the forecast adds to a sample's requests. Only these are counted; `configEffects`
+ * reports changes to other headers.
+ */
 export const SENDER_MARK = "myrctl-sender-";
 
 export const emptyTally = (): Tally => ({
@@ -80,7 +85,7 @@ const OWN_FIELDS: Record<Signal, (item: PlainMap) => Record<string, unknown>> = 
     return { unit: it["unit"], type, temporality: mapAt(it, type)["aggregationTemporality"] };
   },
 };
-/** In a list, because a value of 0 is not unset. */
+/** The value is wrapped in a list, so that `isUnset` does not treat 0 as unset. */
 const pointFields = (it: PlainMap): Record<string, unknown> => ({
   value: [Number(it["asInt"] ?? it["asDouble"] ?? it["count"] ?? 0)],
 });

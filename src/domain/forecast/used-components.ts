@@ -1,4 +1,4 @@
-/** The parts of a collector's configuration that run, in one spelling. Ignores what is malformed. */
+/** Normalizes a collector's configuration, and finds the components that it uses. Malformed parts are ignored. */
 import { isMap } from "../agents/config-compare.ts";
 import type { ComponentSection } from "../fleet/components.ts";
 import { renameOf } from "../fleet/renamed-components.ts";

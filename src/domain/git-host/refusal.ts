@@ -5,7 +5,7 @@ import { readRetryAfter } from "../notify/retry.ts";
 export type HostResponse = { status: number; header: (name: string) => string | undefined; body: unknown };
 /** `missing_commit` and `rejected` concern one request. The others concern all of them. */
 export type RefusalKind = "unavailable" | "rate_limited" | "denied" | "missing_commit" | "rejected";
-/** `waitMs` is the pause that the host asks for. */
+/** `waitMs` is the delay that the Git host requests. */
 export type Refusal = { kind: RefusalKind; message: string; status?: number; waitMs?: number };
 type Clock = { nowMs: number; parseDate: (text: string) => number };
 

@@ -14,7 +14,7 @@ test.each<[CommitState | null, CommitState, CommitState | null]>([
   ["stopped", "rolling_out", "rolling_out"],
   ["incomplete", "rolling_out", "incomplete"],
   ["incomplete", "rolled_out", "rolled_out"],
-])("a commit that shows %s and is %s then shows %s", (shown, current, next) => {
+])("a commit with the posted state %s and the current state %s is shown as %s", (shown, current, next) => {
   expect(stateToShow(shown, current)).toBe(next);
 });
 
@@ -24,7 +24,7 @@ test("only unfinished commits are checked forever", () => {
   expect(checkDelayMs("incomplete", "incomplete", 600_000)).toBe(60_000);
 });
 
-test("a pause follows the host's request, within bounds", () => {
+test("the delay after a rate limit follows the Git host's request, within bounds", () => {
   const after = (waitMs: number, failures: number) =>
     hostDelayMs({ kind: "rate_limited", message: "", waitMs }, failures);
   expect([after(0, 0), after(0, 99), after(900_000, 0), after(1e12, 0)]).toEqual([5_000, 300_000, 900_000, 3_600_000]);

@@ -7,7 +7,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const WEEK_MS = 7 * 24 * HOUR_MS;
 
-/** Hosts that join, return or drift later do not reopen a finished commit. Null: show nothing. */
+/** Hosts that join, return or drift later do not reopen a finished commit. Null if no status should be posted. */
 export function stateToShow(shown: CommitState | null, current: CommitState): CommitState | null {
   if (shown === null) return current === "unknown" ? null : current;
   if (!isDone(shown)) return current;
@@ -17,7 +17,10 @@ export function stateToShow(shown: CommitState | null, current: CommitState): Co
   return isDone(current) || isRetried ? current : shown;
 }
 
-/** Computing a state renders every host, so checks get rarer with its age. Null: wait for Git or a rollout to change. */
+/**
+ * Computing a state renders every host, so checks get rarer with its age. Null if no check is needed until Git or a
+ * rollout changes.
+ */
 export function checkDelayMs(shown: CommitState | null, current: CommitState, ageMs: number): number | null {
   if (shown === null || current === "unknown") return null;
   const delayMs = Math.max(2_000, ageMs / 10);
@@ -28,11 +31,14 @@ export function checkDelayMs(shown: CommitState | null, current: CommitState, ag
 
 export const concernsOneCommit = ({ kind }: Refusal): boolean => kind === "missing_commit" || kind === "rejected";
 
-/** The pause of all posts. Rate limits last at most an hour. */
+/** How long to suspend all posts to the Git host. Rate limits last at most an hour. */
 export const hostDelayMs = ({ waitMs = 0 }: Refusal, earlierFailures: number): number =>
   Math.max(Math.min(HOUR_MS, waitMs), backoffDelayMs(earlierFailures, { firstMs: 5_000, maxMs: 5 * MINUTE_MS }));
 
-/** Null: give up. A missing commit gets about an hour, in case the host is a mirror that lags. */
+/**
+ * The delay before a rejected status is posted again, or null to give up. A missing commit is retried for about an
+ * hour, in case the Git host is a lagging mirror.
+ */
 export const commitDelayMs = ({ kind }: Refusal, earlierRejections: number): number | null =>
   kind === "missing_commit" && earlierRejections >= 7
     ? null

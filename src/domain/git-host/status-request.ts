@@ -2,7 +2,7 @@
 import type { CommitState } from "../commit/commit-state.ts";
 import type { GitHostApi } from "../config/git-host.ts";
 
-/** Gitea has GitHub's states. */
+/** Gitea uses the same states as GitHub. */
 const STATUSES: Record<CommitState, [github: string, gitlab: string, description: string]> = {
   unknown: ["error", "canceled", "The server no longer knows this commit"],
   pending: ["pending", "running", "Waiting for the rollout to start"],

@@ -62,7 +62,7 @@ function show(issue: Issue, files: BadCase["files"]): string {
   ].join("\n");
 }
 
-/** Why the place of an issue cannot be, or undefined. */
+/** Why an issue's position or severity is invalid, or undefined if both are valid. */
 function placeProblem(issue: Issue, { files, limits }: BadCase): string | undefined {
   if (issue.severity !== ISSUE_CODES[issue.code].severity) return "another severity than its code";
   const base = limits?.base === undefined ? "" : `${limits.base}/`;
@@ -77,7 +77,7 @@ function placeProblem(issue: Issue, { files, limits }: BadCase): string | undefi
 const placeKey = ({ file, line, column }: Issue): string =>
   `${file}\0${String(line).padStart(9, "0")}\0${String(column).padStart(9, "0")}`;
 
-/** What no file alone can show: the stage that gives the code is run. */
+/** Codes that no file content can trigger. Each case runs the stage that reports the code. */
 const STAGES: { what: string; code: IssueCode; run: () => Promise<IssueCode[]> }[] = [
   {
     what: "a revision that takes longer than its time budget",
@@ -110,7 +110,7 @@ test.each(STAGES)("$what gives $code", async ({ code, run }) => {
   expect(await run()).toEqual([code]);
 });
 
-test("every code of the catalogue has a case", () => {
+test("every issue code has a test case", () => {
   const cases = [
     ...Object.values(TABLES).flatMap((table) => table.flatMap(({ codes }) => codes)),
     ...STAGES.map(({ code }) => code),
@@ -120,7 +120,7 @@ test("every code of the catalogue has a case", () => {
   expect(Object.keys(ISSUE_CODES).filter((code) => !cases.includes(code as IssueCode))).toEqual([]);
 });
 
-describe.each(Object.entries(TABLES))("%s", (name, cases) => {
+describe.each(Object.entries(TABLES))("invalid repositories: %s", (name, cases) => {
   test.each(cases.map((it): [string, BadCase] => [it.what, it]))("%s gives its codes and no others", (_, it) => {
     expect([...new Set(issuesOf(it).map(({ code }) => code))].toSorted()).toEqual(it.codes.toSorted());
   });

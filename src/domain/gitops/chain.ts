@@ -9,7 +9,10 @@ export type Chain =
   /** From the root ancestor down to the blueprint itself. */
   | { ok: true; blueprints: Blueprint[] }
   | { ok: false; because: "missing" }
-  /** `members` extend each other, each the next one; the blueprint itself may only lead there. */
+  /**
+   * Each of `members` extends the next one. The requested blueprint may be a descendant of the cycle without being a
+   * member.
+   */
   | { ok: false; because: "circle"; members: string[] }
   | { ok: false; because: "length" };
 

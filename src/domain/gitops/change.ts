@@ -2,7 +2,7 @@
 import type { GitObject } from "./kinds.ts";
 import { canonicalJson, compareText } from "./parse/plain-json.ts";
 
-/** `<Kind>/<name>`, sorted. */
+/** Each list is sorted, and has entries of the form `<Kind>/<name>`. */
 export type Change = { added: string[]; changed: string[]; removed: string[] };
 
 export function compareObjects(before: readonly GitObject[], after: readonly GitObject[]): Change {
@@ -17,7 +17,7 @@ export function compareObjects(before: readonly GitObject[], after: readonly Git
   };
 }
 
-/** Moving an object to another file or line is no change. */
+/** Leaves out source positions, so that moving an object to another file or line does not count as a change. */
 const contentsOf = (objects: readonly GitObject[]): Map<string, string> =>
   new Map(
     objects.map(({ kind, name, metadata, spec, bareKeys = [] }) => {

@@ -8,7 +8,7 @@ const fragments = (...layers: string[]): string => `fragments: [${layers.map((it
 const codes = (issues: string[]): string[] => [...new Set(issues.map((issue) => issue.split(" ")[0] ?? ""))];
 
 const CHANGED = ["rendering_changed"];
-/** The processors of each layer; the result; the result in release 0.1.0; the warnings. */
+/** Each case has the processors of each layer, the result, the result in release 0.1.0, and the warnings. */
 const CASES: [string[], object, object, string[]][] = [
   [["a: {x: 1}", "a: , b: "], { a: { x: 1 }, b: null }, { b: null }, CHANGED],
   [["a: ", "a"], { a: null }, {}, CHANGED],
@@ -33,14 +33,17 @@ const CASES: [string[], object, object, string[]][] = [
 ];
 
 describe.each(["blueprints", "fragments"])("empty values in %s", (as) => {
-  test.each(CASES)("%j", ([first = "", ...later], now, before, warnings) => {
-    const layers = later.map(config);
-    const specs = as === "blueprints" ? [root(first), ...layers] : [`${root(first)}, ${fragments(...layers)}`];
-    const { data, issues } = layered(specs);
-    expect(data["processors"]).toEqual(now);
-    expect(codes(issues)).toEqual(warnings);
-    expect(layered(specs, { storedBy: "0.1.0" }).data["processors"]).toEqual(before);
-  });
+  test.each(CASES)(
+    "the layers %j give the expected result and warnings",
+    ([first = "", ...later], now, before, warnings) => {
+      const layers = later.map(config);
+      const specs = as === "blueprints" ? [root(first), ...layers] : [`${root(first)}, ${fragments(...layers)}`];
+      const { data, issues } = layered(specs);
+      expect(data["processors"]).toEqual(now);
+      expect(codes(issues)).toEqual(warnings);
+      expect(layered(specs, { storedBy: "0.1.0" }).data["processors"]).toEqual(before);
+    },
+  );
 });
 
 const ON_WINDOWS = `when: 'agent.os == "windows"'`;

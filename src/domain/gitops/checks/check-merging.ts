@@ -45,7 +45,10 @@ export function checkMerging(revision: Revision): Issue[] {
 /** Each variant costs a merge of all layers. */
 const MAX_SINGLES = 64;
 
-/** Which fragments apply: all, only those without a condition, and those with each conditional one. */
+/**
+ * The fragment combinations to check: the unconditional fragments alone, those plus each conditional fragment, and all
+ * fragments.
+ */
 function variantsOf({ fragments }: Recipe): boolean[][] {
   const always = fragments.map(({ when }) => when === undefined);
   const singles = [...always.keys()].filter((index) => always[index] === false).slice(0, MAX_SINGLES);
@@ -62,7 +65,7 @@ function notesOf(recipe: Recipe, applies: readonly boolean[]): MergeNote[] {
   return notes.filter(({ did, path }) => did === "added" || !samePlain(valueAt(now, path), valueAt(before, path)));
 }
 
-/** In a list, so that an absent key differs from null. */
+/** The value is wrapped in a list, so that an absent key differs from null. */
 function valueAt(tree: TreeMap, path: readonly string[]): unknown[] {
   const found = treeAt(tree, path);
   return found === undefined ? [] : [renderTree(found, ({ text }) => text)];

@@ -59,7 +59,7 @@ function checkRequired(
   });
 }
 
-/** Host names compare without case; one host has one entry in all of the inventory. */
+/** A host may have only one entry across all inventories. Host names are case-insensitive. */
 export function checkInventory(revision: Revision, readDirectly: ReadonlySet<string>): Issue[] {
   const first = new Map<string, () => string>();
   const declarations = declarationsByName(revision);

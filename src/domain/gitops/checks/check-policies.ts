@@ -7,7 +7,7 @@ import { locatedOf, report, type Revision } from "../revision.ts";
 const DAY = 24 * 60;
 const WEEK = 7 * DAY;
 const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-/** Before a rollout has attempts of its own, one is expected to take its health wait and this. */
+/** Until a rollout has measured its own attempts, an attempt is estimated to take the health wait plus this time. */
 const FIRST_ESTIMATE_MS = 5 * 60_000;
 
 export function checkPolicies(revision: Revision): Issue[] {
@@ -24,7 +24,7 @@ export function checkPolicies(revision: Revision): Issue[] {
 
 type Windows = RolloutPolicy["spec"]["maintenanceWindows"];
 
-/** The longest time open without a break, windows of one zone merged. */
+/** The longest continuous open period. Windows in the same time zone are merged. */
 function longestMinutes(windows: Windows): number {
   const zones = [...new Set(windows.map(({ timezone }) => timezone))];
   return Math.max(...zones.map((zone) => longestRun(windows.filter(({ timezone }) => timezone === zone))));

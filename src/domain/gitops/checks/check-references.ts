@@ -52,7 +52,10 @@ function check(
   return [report(source, { code: "unknown_reference", path, at: "value", message, ...hintFor(revision, kind, name) })];
 }
 
-/** A circle is reported once, at its first member; a long chain where it passes the limit. Heirs are not at fault. */
+/**
+ * A cycle is reported once, at its first member. A chain that is too long is reported where it exceeds the limit.
+ * Descendants get no issue.
+ */
 function checkChains(revision: Revision): Issue[] {
   const seen = new Set<string>();
   return locatedOf(revision, "Blueprint").flatMap((located) => {

@@ -25,7 +25,7 @@ describe("the order of processors", () => {
     expect(withFragment(listing(list))).toEqual({ orders: [order, "b", ""], issues });
   });
 
-  test("the insertion that the warning suggests ends it", () => {
+  test("the insertion that the warning suggests removes the warning", () => {
     const insert = "insert: [{processor: m, before: b, pipelines: [logs]}]";
     expect(withFragment(`${listing("[m, b]")}, ${insert}`)).toEqual({ orders: ["amb", "b", ""], issues: [] });
   });
@@ -35,7 +35,7 @@ describe("the order of processors", () => {
     ["{processor: m, after: a}", ["amb", "b", ""]],
     ["{processor: a, after: b, pipelines: [logs]}", ["ba", "b", ""]],
     ["{processor: m, before: a}, {processor: n, after: m}", ["mnab", "b", ""]],
-  ])("insert: [%s]", (insert, orders) => {
+  ])("insert: [%s] gives the expected order", (insert, orders) => {
     expect(withFragment(`config: {}, insert: [${insert}]`)).toMatchObject({ orders, issues: [] });
   });
 

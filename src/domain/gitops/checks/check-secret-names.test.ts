@@ -18,7 +18,7 @@ function judge(spec: string, secrets?: SecretRules) {
 }
 const env = (name: string, ...urlPrefixes: string[]): SecretRules => [{ kind: "env", name, urlPrefixes }];
 
-test("a name that no rule has is a warning at the field that names it, and says what to write on the server [G29]", () => {
+test("a secret without a rule gets a warning at its field, with a hint for the server's configuration [G29]", () => {
   expect(judge(webhook("https://hooks.example.com/x"), [])).toEqual([
     {
       code: "secret_not_allowed",
@@ -41,14 +41,14 @@ test("nothing is reported without the server's rules, which CI cannot know", () 
   expect(judge(webhook("https://hooks.example.com/x"))).toEqual([]);
 });
 
-describe("which URLs a rule reaches [G30]", () => {
+describe("the URL prefixes of a secret rule [G30]", () => {
   const rule = env("HOOK", "https://hooks.example.com/team");
   test.each([
     "https://hooks.example.com/team",
     "https://hooks.example.com/team/",
     "https://hooks.example.com/team/a?x=../y",
     "https://HOOKS.example.com:443/team/a",
-  ])("%s is allowed", (url) => expect(judge(webhook(url), rule)).toEqual([]));
+  ])("allow %s", (url) => expect(judge(webhook(url), rule)).toEqual([]));
   test.each([
     "http://hooks.example.com/team",
     "https://hooks.example.com:8443/team",
@@ -59,36 +59,41 @@ describe("which URLs a rule reaches [G30]", () => {
     "https://hooks.example.com/team/../other",
     "https://hooks.example.com/team/%2e%2e/other",
     "https://hooks.example.com/team/..%2fother",
-  ])("%s is not", (url) => {
+  ])("do not allow %s", (url) => {
     const [issue] = judge(webhook(url), rule);
     expect(issue).toMatchObject({ code: "secret_not_allowed", severity: "warning" });
     expect(issue?.message).toContain("urlPrefixes");
   });
-  test("a prefix without a path reaches the whole origin", () => {
+  test("allow the whole origin if they have no path", () => {
     for (const prefix of ["https://hooks.example.com", "https://hooks.example.com/"])
       expect(judge(webhook("https://hooks.example.com/a/b"), env("HOOK", prefix))).toEqual([]);
   });
 });
 
-describe("which secret a rule names", () => {
+describe("a secret rule matches by kind and exact name", () => {
   const url = "https://awx.example.com/api";
   test.each<[string, string, SecretRules, number]>([
-    ["an awx token by environment", awx(url), env("AWX", url), 0],
+    ["an AWX token in an environment variable is allowed", awx(url), env("AWX", url), 0],
     [
-      "an awx token by file",
+      "an AWX token in a file is allowed",
       awx(url, "tokenFile: /etc/awx"),
       [{ kind: "file", name: "/etc/awx", urlPrefixes: [url] }],
       0,
     ],
     [
-      "a webhook's secret by file",
+      "a webhook's secret in a file is allowed",
       webhook(url, "secretFile: hook"),
       [{ kind: "file", name: "hook", urlPrefixes: [url] }],
       0,
     ],
-    ["a file of a variable's name", awx(url, "tokenFile: AWX"), env("AWX", url), 1],
-    ["another case", awx(url, "tokenEnv: awx"), env("AWX", url), 1],
-    ["a second rule of the same name", awx(url), [...env("AWX", "https://other.example.com"), ...env("AWX", url)], 0],
-    ["the built-in updater", "type: updater", [], 0],
+    ["a file with the name of an allowed variable is refused", awx(url, "tokenFile: AWX"), env("AWX", url), 1],
+    ["a name in another letter case is refused", awx(url, "tokenEnv: awx"), env("AWX", url), 1],
+    [
+      "a second rule with the same name also applies",
+      awx(url),
+      [...env("AWX", "https://other.example.com"), ...env("AWX", url)],
+      0,
+    ],
+    ["the built-in updater needs no rule", "type: updater", [], 0],
   ])("%s", (_, spec, rules, issues) => expect(judge(spec, rules)).toHaveLength(issues));
 });

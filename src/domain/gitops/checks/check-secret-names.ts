@@ -11,7 +11,10 @@ import { locatedOf, report, type LocatedOf, type Revision } from "../revision.ts
 export type SecretRule = { kind: "env" | "file"; name: string; urlPrefixes: readonly string[] };
 export type SecretRules = readonly SecretRule[];
 
-/** Why an executor may not use its secret; undefined: it may. The same rules as the warning's, when it is to be used. */
+/**
+ * Why an executor may not use its secret, or undefined if it may. It enforces at run time the rules that
+ * `checkSecretNames` warns about.
+ */
 export function whySecretRefused(spec: ExecutorSpec, rules: SecretRules): string | undefined {
   const refused = usesOf(spec).find((use) => !isAllowed(use, rules));
   return refused && whyRefused(refused, rules);
@@ -47,7 +50,10 @@ const rulesOf = ({ kind, name }: Use, rules: SecretRules): SecretRules =>
 const isAllowed = (use: Use, rules: SecretRules): boolean =>
   rulesOf(use, rules).some(({ urlPrefixes }) => urlPrefixes.some((prefix) => isAtOrBelow(use.url, prefix)));
 
-/** Same origin, and the path equal or below on a segment boundary; a path that some server may read as climbing is not. */
+/**
+ * True if the origin is the same, and the path equals the prefix or is below it on a segment boundary. False for a path
+ * that a server could read as path traversal.
+ */
 function isAtOrBelow(text: string, prefix: string): boolean {
   const [url, allowed] = [URL.parse(text), URL.parse(prefix)];
   if (url === null || allowed === null || !checkPrefix(text.replace(/[?#].*$/s, "")).allowed) return false;

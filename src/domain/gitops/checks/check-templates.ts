@@ -10,7 +10,7 @@ import type { Finding } from "../parse/schema-issues.ts";
 import { fleets, objectsOf } from "../snapshot.ts";
 import { templateHint } from "./template-hints.ts";
 
-/** The fields of each root variable. Null: they depend on the agent. */
+/** The fields of each root variable. Null if the variable has no fixed set of fields. */
 const SCOPE: Record<string, readonly string[] | null> = {
   fleet: ["name", "labels", "parameters"],
   parameters: null,
@@ -49,7 +49,7 @@ function unknownVariable(template: Leaf | Condition): Fault | undefined {
   return undefined;
 }
 
-/** Words with which templates of Go (Helm) begin an action. */
+/** Keywords of Go (Helm) templates. */
 const GO_ACTIONS = new Set(["if", "else", "end", "range", "with", "define", "include", "template"]);
 
 function rootHint(root: string): { hint: string } {
@@ -97,7 +97,9 @@ function undeclaredReads(blueprint: Blueprint, declared: readonly string[]): Fin
   );
 }
 
-/** Names that templates read as `inventory.parameters.<name>`: an entry may hold them without a declaration. */
+/**
+ * Names that templates read as `inventory.parameters.<name>`: an inventory entry may set them without a declaration.
+ */
 export const inventoryParametersRead = (revision: Revision): Set<string> =>
   new Set(
     objectsOf(revision, "Blueprint").flatMap((blueprint) =>
