@@ -7,7 +7,7 @@ test.each([
   ["a: 1\nb: 2", 5, { line: 2, col: 1 }],
   ["a: 1\r\nb: 2\n", 9, { line: 2, col: 4 }],
   ["a: 1\n\n", 6, { line: 3, col: 1 }],
-])("%j at %i is %j", (text, offset, place) => {
+])("in the text %j, offset %i is at position %j", (text, offset, place) => {
   expect(linesOf(text).linePos(offset)).toEqual(place);
 });
 

@@ -19,12 +19,12 @@ export type ChildOptions = {
   /** The whole environment; nothing is inherited. */
   env: NodeJS.ProcessEnv;
   cwd: string;
-  /** Standard output and error are appended here by file descriptor: a pipe would end with us. */
+  /** The child appends its standard output and error directly to this file, because a pipe would break when we exit. */
   logFile: string;
   user?: { uid: number; gid: number } | undefined;
-  /** In order; the last must be one that cannot be refused. */
+  /** The signals that stop the child, in order. The last must be one that the child cannot ignore. */
   stopSteps: readonly StopStep[];
-  /** "stdin": no guard; standard input is a pipe from us, and the program exits when it closes. */
+  /** How the child ends when we die. With "stdin" it has no guard, and must exit when its standard input closes. */
   endsBy?: "guard" | "stdin";
 };
 
@@ -35,7 +35,7 @@ export type Child = {
   /** Where this start's lines begin in the log file, in bytes. */
   logStart: number;
   exited: Promise<Exit>;
-  /** What `exited` resolved with, once it did. */
+  /** The exit status, or undefined while the child is running. */
   exit(): Exit | undefined;
   /** Resolves when the process has ended; the same promise for every caller. */
   stop(): Promise<Exit>;
@@ -127,8 +127,9 @@ export async function within<T>(promise: Promise<T>, ms: number): Promise<T | un
 }
 
 /**
- * `cat` returns when the pipe from us ends. The script is an argument, not a file: the child's user may not read our
- * folders. INT by name, because servers set their own handler for it while shells start background commands ignoring it.
+ * The guard's script. `cat` returns when the pipe from this process closes. The script is passed as an argument,
+ * because the child's user may be unable to read our folders. SIGINT works as the stop signal because the servers
+ * install their own handler for it, although shells start background commands with it ignored.
  */
 const GUARD = `cat >/dev/null
 kill -"$2" "$1" 2>/dev/null || exit 0
@@ -136,7 +137,7 @@ i=0
 while [ $i -lt 15 ]; do kill -0 "$1" 2>/dev/null || exit 0; sleep 1; i=$((i+1)); done
 kill -KILL "$1" 2>/dev/null`;
 
-/** Kills the process when this one is gone. Call the result once the process has exited. */
+/** Starts a guard that kills `pid` when this process dies. Call the returned function once `pid` has exited. */
 export function guardProcess(pid: number, signal: NodeJS.Signals): () => void {
   const guard = spawn("/bin/sh", ["-c", GUARD, "myriarch-guard", String(pid), signal.replace("SIG", "")], {
     cwd: "/",
@@ -144,11 +145,11 @@ export function guardProcess(pid: number, signal: NodeJS.Signals): () => void {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
-  guard.on("error", () => undefined); // no shell: the next start finds what is left
-  guard.stdin?.on("error", () => undefined); // likewise when somebody killed the guard
+  guard.on("error", () => undefined); // without a shell, the next start cleans up the orphan
+  guard.stdin?.on("error", () => undefined); // the same applies if the guard was killed
   guard.unref();
   (guard.stdin as unknown as { unref?: () => void } | null)?.unref?.();
-  // Killed, not closed: a guard whose pipe closes signals an id that may belong to another process by now.
+  // Kill the guard. If its pipe closed instead, it would signal a PID that may have been reused.
   return () => void guard.kill("SIGKILL");
 }
 

@@ -1,4 +1,4 @@
-/** Tells a clone from an installed package, which has no sources and whose folder is never written to. */
+/** Distinguishes a Git clone from an installed package, which has no sources and whose folder is never written to. */
 import { fileURLToPath } from "node:url";
 
 /** The clone's folder; undefined in the built package, where this file is JavaScript. */

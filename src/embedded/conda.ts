@@ -50,7 +50,10 @@ export async function ensureCondaPackage(
   }
 }
 
-/** An environment contains its own path and cannot be renamed. So the link, which appears last, marks it complete. */
+/**
+ * A conda environment contains its own path and cannot be renamed. So `link` is created last, and marks the
+ * installation as complete.
+ */
 async function install(micromamba: string, spec: string, link: string, context: InstallContext): Promise<void> {
   const { log, env, signal } = context;
   const failed = `${link}.failed`;
@@ -80,7 +83,7 @@ async function removeIncomplete(link: string): Promise<void> {
     if (`${name}.`.startsWith(`${basename(link)}.`)) await rm(join(tools, name), { recursive: true, force: true });
 }
 
-/** Whatever the umask is. */
+/** Creates the folder and its parent with mode 0755 regardless of the umask, so that other accounts can enter them. */
 async function makeEnterable(tools: string): Promise<void> {
   for (const folder of [join(tools, ".."), tools])
     if ((await mkdir(folder, { recursive: true })) !== undefined) await chmod(folder, 0o755);

@@ -1,4 +1,4 @@
-/** One folder holds everything an embedded installation keeps; one process at a time owns it. */
+/** The folder with all data of an embedded installation. One process at a time owns it. */
 import { chmod, mkdir, realpath } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { CLONE } from "./clone.ts";
@@ -11,7 +11,7 @@ export type DataFolder = { path: string; ports: PortBook; release(): void };
 export const defaultDataDir = (env: NodeJS.ProcessEnv = process.env): string =>
   resolve(env["MYRIARCH_DATA"] || join(CLONE ?? ".", ".myriarch"));
 
-/** Opens and locks the folder. Throws one line that names the owner while another process holds it. */
+/** Opens and locks the folder. If another process has the lock, throws an error that names that process. */
 export async function openDataFolder(
   dataDir: string,
   log: (line: string) => void,

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Child, Exit } from "./child.ts";
 import { keepRunning, type Server } from "./keep-running.ts";
 
-/** A server whose end the test decides. */
+/** A fake server that exits when the test calls `end`. */
 function createServer(): Server & { end(): void; stops: number } {
   let resolve: (exit: Exit) => void = () => undefined;
   const exited = new Promise<Exit>((done) => {
@@ -21,7 +21,7 @@ function createServer(): Server & { end(): void; stops: number } {
   return server;
 }
 
-test("a server that ends by itself is started again, also when a start fails in between", async () => {
+test("a server that exits unexpectedly is restarted, even if the first restart fails", async () => {
   const [first, second] = [createServer(), createServer()];
   const starts: (Server | Error)[] = [first, new Error("not yet"), second];
   const lines: string[] = [];
@@ -41,7 +41,7 @@ test("a server that ends by itself is started again, also when a start fails in 
   expect(second.stops).toBeGreaterThan(0);
 });
 
-test("a server that is stopped stays stopped, and so does one whose start was under way", async () => {
+test("a stop during a restart also stops the new server, and starts no other", async () => {
   const [first, second] = [createServer(), createServer()];
   let finish: (server: Server) => void = () => undefined;
   let startsAgain = false;
@@ -68,7 +68,7 @@ test("a server that is stopped stays stopped, and so does one whose start was un
   expect(starts).toEqual([]);
 });
 
-test("a first start that fails is the caller's failure", async () => {
+test("a failure of the first start is thrown to the caller", async () => {
   const failing = keepRunning(
     "x",
     () => Promise.reject(new Error("no binary")),

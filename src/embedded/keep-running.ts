@@ -11,7 +11,7 @@ const MAX_WAIT_MS = 15_000;
 /** The backoff resets after a server has run this long. */
 const STEADY_MS = 60_000;
 
-/** Resolves when the first start succeeded. From then on until `stop`, every end is followed by another start. */
+/** Resolves when the first start succeeded. Until `stop` is called, the server is restarted whenever it exits. */
 export async function keepRunning<T extends Server>(
   name: string,
   start: () => Promise<T>,
@@ -50,7 +50,7 @@ export async function keepRunning<T extends Server>(
       stopping.abort();
       await current.stop();
       await watching;
-      // A start that was under way while we stopped: `current` is the newer one now.
+      // If a restart was in progress, `current` is now the new server, which must be stopped too.
       await current.stop();
     },
   };

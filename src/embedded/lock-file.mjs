@@ -1,7 +1,7 @@
 /**
- * One owner of a file name among processes of one machine, with nothing to clean up after a kill -9: the file names the
- * owner by process id and start time, and a dead owner's file is taken over. Plain JavaScript without dependencies,
- * because the launcher needs it before anything is installed (and Node 20 runs it).
+ * A lock file for the processes of one machine. It names its owner by PID and start time, so a dead owner's lock is
+ * taken over, even after `kill -9`. Plain JavaScript without dependencies, because the launcher needs it before
+ * anything is installed (and Node 20 runs it).
  */
 import { execFileSync } from "node:child_process";
 import { linkSync, mkdirSync, readFileSync, rmdirSync, statSync, unlinkSync, writeFileSync } from "node:fs";
@@ -10,7 +10,10 @@ import { setTimeout as delay } from "node:timers/promises";
 /** Removing a stale lock takes microseconds. An older `.steal` folder was left by a killed process. */
 const STEAL_MS = 5_000;
 
-/** When the process started, or undefined when it is gone or a zombie. Same id and same time is the same process. */
+/**
+ * When the process started, or undefined when it is gone or a zombie. The PID and start time together identify a
+ * process.
+ */
 export function processStart(pid) {
   try {
     // Windows has no `ps`, so only the id is compared there.
@@ -29,7 +32,7 @@ export function processStart(pid) {
 }
 
 /**
- * Takes the lock, or says who holds it.
+ * Takes the lock, or returns its current owner.
  * @returns {{ held: true, release: () => void } | { held: false, owner: { pid: number, what: string } }}
  */
 export function tryLock(file, what) {
@@ -55,7 +58,7 @@ export async function lock(file, what, waiting = () => {}) {
     const got = tryLock(file, what);
     if (got.held) return got;
     if (!told) waiting(got.owner);
-    await delay(200); // other processes give no event; a file watch would miss an owner that dies
+    await delay(200); // poll, because a file watch would miss an owner that dies
   }
 }
 

@@ -37,7 +37,7 @@ test.each(["", "{", "null"])("a lock file that was damaged (%j) is taken over", 
   expect(tryLock(file, "next").held).toBe(true);
 });
 
-test("processes that take turns over a lock whose owner died lose no update and leave no file", async () => {
+test("processes that compete for a dead owner's lock exclude each other and leave no lock file", async () => {
   const [file, counter] = [join(folder, "lock"), join(folder, "counter")];
   await writeFile(file, JSON.stringify({ pid: 2 ** 22 + 1, started: "1", what: "gone" }));
   await writeFile(counter, "0");
@@ -64,7 +64,7 @@ test("processes that take turns over a lock whose owner died lose no update and 
   expect(await readdir(folder)).toEqual(["counter"]);
 });
 
-test("a zombie has no start time: it holds nothing any more", async () => {
+test("a zombie process has no start time, so it cannot own a lock", async () => {
   // The shell's child ends at once and is not waited for, because the shell became `sleep`.
   const parent = spawn("/bin/sh", ["-c", "true & echo $!; exec sleep 60"], { stdio: ["ignore", "pipe", "inherit"] });
   try {

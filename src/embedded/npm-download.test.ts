@@ -24,7 +24,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
-test("two downloads at once give one folder, and later starts need no npm", async () => {
+test("two concurrent downloads return the same folder, and later starts need no npm", async () => {
   const [first, second] = await Promise.all([ensure(pin), ensure(pin)]);
   expect(await readdir(first)).toEqual(["program"]);
   await fakeNpm("exit 1");
@@ -32,14 +32,14 @@ test("two downloads at once give one folder, and later starts need no npm", asyn
   expect(await readdir(join(folder, "tools"))).toEqual(["scope-tool-1.0.0"]);
 });
 
-test("another hash and a failed download are refused, and leave nothing behind", async () => {
+test("a hash mismatch or a failed download throws and leaves no files", async () => {
   await expect(ensure({ ...pin, integrity: "sha512-other" })).rejects.toThrow(pin.integrity);
   await fakeNpm("echo ENOTFOUND >&2; exit 1");
   await expect(ensure(pin)).rejects.toThrow("ENOTFOUND");
   expect(await readdir(join(folder, "tools"))).toEqual([]);
 });
 
-test("an install downloads the PostgreSQL that a clone is tested with", async () => {
+test("the pinned PostgreSQL download matches package-lock.json", async () => {
   const lock = await readFile(new URL("../../package-lock.json", import.meta.url), "utf8");
   const { packages } = JSON.parse(lock) as { packages: Record<string, object> };
   const { version } = POSTGRES_PACKAGE;

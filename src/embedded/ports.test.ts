@@ -27,7 +27,7 @@ test("names asked for at the same time get different ports", async () => {
   const book = await open();
   const ports = await Promise.all(["a", "b", "c", "d"].map((name) => book.take(name)));
   expect(new Set(ports).size).toBe(4);
-  // The system assigns higher ones to whoever asks for any port.
+  // The operating system assigns higher ports as ephemeral ports.
   expect(Math.max(...ports)).toBeLessThan(30_000);
 });
 

@@ -5,13 +5,15 @@ import { readFile, rename, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 
 const CONNECT_MS = 10_000;
-/** Below the ports that systems and Kubernetes assign: one of those could be given away before our program listens on it. */
+/**
+ * Below the ephemeral and NodePort ranges, where a port could be assigned elsewhere before our program listens on it.
+ */
 const [FIRST_PORT, LAST_PORT] = [20_000, 30_000];
 
 export type PortBook = {
   /** Returns a free port and saves it under `name`. Prefers the saved port, or `wanted` on first use. */
   take(name: string, wanted?: number): Promise<number>;
-  /** Forgets the port of `name`: something took it between the check and the start. */
+  /** Forgets the port of `name`. Call it if another process took the port between the check and the start. */
   forget(name: string): Promise<void>;
 };
 
@@ -22,7 +24,7 @@ export async function openPortBook(file: string, log: (line: string) => void): P
     await writeFile(`${file}.tmp`, `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`, { mode: 0o600 });
     await rename(`${file}.tmp`, file);
   };
-  // One after the other: two callers at once must not be given the same port, nor write the file together.
+  // Calls are serialized, so that two callers never get the same port or write the file at the same time.
   let last: Promise<unknown> = Promise.resolve();
   const inTurn = <T>(work: () => Promise<T>): Promise<T> => {
     const next = last.then(work, work);

@@ -12,7 +12,7 @@ const run = promisify(execFile);
 
 type Account = { uid: number; gid: number };
 export type PostgresHome = {
-  /** Folder that the account reaches; holds `data`. */
+  /** A folder that PostgreSQL's account can access. It contains the cluster, in `data`. */
   home: string;
   cluster: string;
   account: Account | undefined;
@@ -21,7 +21,7 @@ export type PostgresHome = {
 const MOVED_ROOT = "/var/lib/myriarch";
 export const POINTER = "postgres-moved-to";
 
-/** Finds or makes the home below `dataDir`. Afterwards the account (if we are root) reaches it. */
+/** Finds or creates PostgreSQL's home folder for `dataDir`. Under root, also picks an account that can access it. */
 export async function preparePostgresHome(dataDir: string, log: (line: string) => void): Promise<PostgresHome> {
   const isRoot = process.getuid?.() === 0;
   const account = isRoot ? await findAccount(log) : undefined;
@@ -80,7 +80,7 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
   if (moved !== undefined) return moved.trim();
   const here = join(dataDir, "postgres");
   await mkdir(here, { recursive: true });
-  await chmod(here, 0o755); // whatever the umask is
+  await chmod(here, 0o755); // regardless of the umask
   if (await reaches(account, here)) return here;
   if ((await stat(join(here, "data")).catch(ignoreMissing)) !== undefined)
     throw new Error(`PostgreSQL's account (uid ${account.uid}) cannot access its cluster in ${here}`);
@@ -101,7 +101,7 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
 const reaches = ({ uid, gid }: Account, folder: string): Promise<boolean> =>
   run("/bin/sh", ["-c", 'cd "$1"', "sh", folder], { uid, gid, cwd: "/", env: {} }).then(
     () => true,
-    () => false, // the shell's own exit code is the answer
+    () => false, // `cd` failed, so the account has no access
   );
 
 function ignoreMissing(error: NodeJS.ErrnoException): undefined {

@@ -1,4 +1,6 @@
-/** A real PostgreSQL on loopback, its cluster below one data folder; it survives every kind of end of its starter. */
+/**
+ * Runs PostgreSQL on loopback, with its cluster in the data folder. The data survives however the parent process ends.
+ */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -16,7 +18,7 @@ export type PostgresOptions = {
   dataDir: string;
   ports: PortBook;
   log: (line: string) => void;
-  /** Server settings beyond ours, for example `fsync=off` in tests. */
+  /** Additional server settings, for example `fsync=off` in tests. */
   settings?: Readonly<Record<string, string>>;
   /** The version of a new cluster; by default 18. An existing cluster keeps its version. */
   major?: WantedMajor | undefined;
@@ -25,7 +27,10 @@ export type PostgresOptions = {
 };
 export type Postgres = { url: string; port: number; program: PostgresProgram; child: Child; stop(): Promise<void> };
 
-/** Fast shutdown; smart (TERM) waits for ever for open sessions. QUIT leaves recovery to the next start. */
+/**
+ * SIGINT is a fast shutdown; SIGTERM would wait indefinitely for open sessions. After SIGQUIT, the next start runs
+ * crash recovery.
+ */
 const STOP: readonly StopStep[] = [
   { signal: "SIGINT", waitMs: 10_000 },
   { signal: "SIGQUIT", waitMs: 5_000 },
@@ -39,7 +44,10 @@ const PORT_TAKEN = "could not create any TCP/IP sockets";
 /** Failures worth a retry: another program took the port, or sessions of a killed server are still running. */
 const PASSING = new RegExp(`${PORT_TAKEN}|pre-existing shared memory block`);
 
-/** Starts the server, ending an orphan of an earlier run first. Afterwards `url` answers and its database exists. */
+/**
+ * Stops any orphan of an earlier run, and starts the server. Resolves when the database at `url` exists and accepts
+ * queries.
+ */
 export async function startPostgres(options: PostgresOptions): Promise<Postgres> {
   const { log, signal, major = DEFAULT_MAJOR } = options;
   const home = await preparePostgresHome(options.dataDir, log);
@@ -72,7 +80,7 @@ async function startServer(home: PostgresHome, bin: string, port: number, option
     max_connections: "200",
     timezone: "UTC",
     log_timezone: "UTC",
-    // Only some builds have it, and it slows short queries down.
+    // Only some builds have JIT compilation, and it slows down short queries.
     jit: "off",
     ...options.settings,
   };
@@ -122,7 +130,7 @@ async function createCluster(
       await chown(tmp, account.uid, account.gid);
       await chown(passwordFile, account.uid, account.gid);
     }
-    // An empty environment: else LANG and TZ of the first start stay in the cluster for ever.
+    // Use a fixed environment. Otherwise the LANG and TZ of the first start would be stored in the cluster.
     await run(
       join(bin, "initdb"),
       ["-D", tmp, "-U", USER, "-E", "UTF8", "--locale=C", ...unicodeRules(major)].concat([
@@ -163,7 +171,7 @@ async function endOrphan({ cluster }: PostgresHome, log: (line: string) => void)
   await rm(join(cluster, "postmaster.pid"), { force: true });
 }
 
-/** During recovery the port accepts while SQL does not yet: only an answered statement counts. */
+/** Waits until a query succeeds. During recovery, the port already accepts connections but queries fail. */
 async function untilAnswers(url: string, child: Child, signal: AbortSignal | undefined): Promise<void> {
   const deadline = performance.now() + READY_MS;
   for (;;) {
@@ -178,7 +186,7 @@ async function untilAnswers(url: string, child: Child, signal: AbortSignal | und
 
 async function answerOnce(url: string): Promise<Error | undefined> {
   const client = new pg.Client({ connectionString: url, connectionTimeoutMillis: 5_000 });
-  client.on("error", () => undefined); // the statement's own failure is the answer
+  client.on("error", () => undefined); // the failed call below returns the error
   try {
     await client.connect();
     await client.query("select 1");

@@ -1,16 +1,16 @@
 /**
- * What other processes are, seen from outside: is one alive, when did it start, which command line has it. A process id
- * alone proves nothing (ids are used again, and signal 0 succeeds on zombies), so identity is id plus start time.
+ * Inspects and stops other processes. A process is identified by its PID and start time, because PIDs are reused and
+ * signal 0 succeeds on zombies.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
-export type ProcessInfo = { pid: number; /** Changes when the id is used again. */ started: string; args: string[] };
+export type ProcessInfo = { pid: number; /** Changes when the PID is reused. */ started: string; args: string[] };
 
 const LINUX = process.platform === "linux";
 
-/** The process, or undefined when it is gone, a zombie, or hidden. Arguments are as it was started, not its title. */
+/** The process, or undefined when it is gone, a zombie, or hidden. `args` is its command line. */
 export function inspectProcess(pid: number): ProcessInfo | undefined {
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;
   return LINUX ? inspectLinux(pid) : listByPs(["-p", String(pid)])[0];
@@ -26,7 +26,10 @@ export function findProcesses(fits: (args: string[]) => boolean): ProcessInfo[] 
   return all.filter(({ args }) => fits(args));
 }
 
-/** Resolves true once the process is gone, false when it still lives after `atMostMs`. Not our child: no exit event. */
+/**
+ * Resolves to true once the process is gone, or to false after `atMostMs`. It polls, because only a child process has
+ * an exit event.
+ */
 async function waitGone({ pid, started }: ProcessInfo, atMostMs: number): Promise<boolean> {
   const deadline = performance.now() + atMostMs;
   while (inspectProcess(pid)?.started === started) {
@@ -45,7 +48,7 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Ends a process that is not our child: each signal gets its time, the last one must work. */
+/** Stops a process that is not our child, waiting after each signal. Throws if it survives the last one. */
 export async function endProcess(
   target: ProcessInfo,
   steps: readonly { signal: NodeJS.Signals; waitMs: number }[],
@@ -68,7 +71,8 @@ function inspectLinux(pid: number): ProcessInfo | undefined {
     if (["ENOENT", "ESRCH", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
     throw error;
   }
-  // The second field is the name in parentheses and may hold anything; field 3 is the state, field 22 the start time.
+  // The second field is the name in parentheses and may contain any character. Field 3 is the state, and field 22 the
+  // start time.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const started = fields[19];
   if (fields[0] === "Z" || fields[0] === "X" || started === undefined) return undefined;
@@ -83,7 +87,7 @@ function listByPs(selection: string[]): ProcessInfo[] {
       env: { ...process.env, LC_ALL: "C" },
     });
   } catch (error) {
-    if ((error as { status?: number }).status === 1) return []; // nothing selected
+    if ((error as { status?: number }).status === 1) return []; // no process matched
     throw error;
   }
   return text.split("\n").flatMap((line) => {

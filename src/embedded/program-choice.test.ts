@@ -1,4 +1,7 @@
-/** The order of sources, with scripts in place of the programs. The integration tests run the real ones. */
+/**
+ * Tests the order in which PostgreSQL and Temporal binaries are chosen, with scripts in place of the programs. The
+ * integration tests run the real ones.
+ */
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -25,7 +28,7 @@ async function postgresIn(bin: string, version: string): Promise<void> {
   await script(`${bin}/postgres`, `echo "postgres (PostgreSQL) ${version}"`);
   await script(`${bin}/initdb`, "");
 }
-/** Copies the folder `conda` to the prefix, and notes each call. */
+/** A fake micromamba that copies the folder `conda` to the prefix, and records each call. */
 const micromamba = (exitCode = 0) =>
   script(
     "bin/micromamba",
@@ -48,14 +51,14 @@ test.each([
   { createdBy: "1.40.0", source: "PATH" },
   { createdBy: "1.31.2", source: "conda-forge" },
   { createdBy: "1.20.0", source: "PATH" },
-])("a Temporal file of server $createdBy gets the program from $source", async ({ createdBy, source }) => {
+])("a Temporal database created by server $createdBy uses the binary from $source", async ({ createdBy, source }) => {
   await Promise.all([temporalIn("bin", "1.40.1"), temporalIn("conda", "1.31.0"), micromamba()]);
   const found = await ensureTemporal(log, env, undefined, createdBy && temporalVersion(createdBy));
   expect(found.source).toBe(source);
   expect(await calls()).toHaveLength(source === "PATH" ? 0 : 1);
 });
 
-test("a Temporal file whose version cannot be installed now is not given to another version", async () => {
+test("a Temporal database whose version cannot be installed is not opened with another version", async () => {
   await temporalIn("bin", "1.40.1");
   await expect(ensureTemporal(log, env, undefined, temporalVersion("1.31.0"))).rejects.toThrow("1.31");
 });
@@ -82,12 +85,15 @@ test.each([
   { wanted: 99, cluster: undefined, expected: { source: "conda-forge", major: 99 } },
   { wanted: "any", cluster: 99, expected: { source: "conda-forge", major: 99 } },
   { wanted: 99, cluster: 14, expected: { source: "PATH", major: 14 } },
-] as const)("PostgreSQL $wanted with cluster $cluster: $expected", async ({ wanted, cluster, expected }) => {
-  await Promise.all([postgresIn("bin", "14.2"), postgresIn("conda", "99.1"), micromamba()]);
-  expect(await postgres(wanted, cluster)).toMatchObject(expected);
-});
+] as const)(
+  "PostgreSQL $wanted with existing cluster $cluster resolves to $expected",
+  async ({ wanted, cluster, expected }) => {
+    await Promise.all([postgresIn("bin", "14.2"), postgresIn("conda", "99.1"), micromamba()]);
+    expect(await postgres(wanted, cluster)).toMatchObject(expected);
+  },
+);
 
-test("a PostgreSQL that is too old is passed over on PATH, and refused in the variable", async () => {
+test("a PostgreSQL that is too old is skipped on PATH, and rejected in MYRIARCH_POSTGRES_BIN", async () => {
   await Promise.all([postgresIn("bin", "13.9"), postgresIn("conda", "18.1"), micromamba()]);
   expect((await postgres("any")).source).not.toBe("PATH");
   env["MYRIARCH_POSTGRES_BIN"] = join(folder, "bin");

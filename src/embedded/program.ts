@@ -7,7 +7,9 @@ import { logTail, startChild, within, type Child, type StopStep } from "./child.
 import { endProcess, inspectProcess, type ProcessInfo } from "./processes.ts";
 
 export type ProgramOptions = {
-  /** Unique in the data folder: names the log file and, for the next start, the process. */
+  /**
+   * Must be unique in the data folder. Names the log file, and the PID file by which the next start finds an orphan.
+   */
   name: string;
   /** Absolute path of the TypeScript file, for example of `src/bin/myriarch-depot.ts`. */
   script: string;
@@ -17,9 +19,11 @@ export type ProgramOptions = {
   env?: Readonly<Record<string, string>>;
   cwd?: string;
   readyMs?: number;
-  /** Aborting ends the start: the program is stopped, and the abort's reason is thrown. */
+  /** Aborts the start: stops the program and throws the abort reason. */
   signal?: AbortSignal | undefined;
-  /** For a program that keeps running after a failed start: the cause, if these log lines show one. */
+  /**
+   * Finds the cause of a failed start in the log lines. Needed for a program that keeps running after such a failure.
+   */
   failure?: LogWait["failure"];
 };
 
@@ -35,7 +39,7 @@ const READ_EVERY_MS = 50;
 const END_WITH_PARENT = new URL("./end-with-parent.ts", import.meta.url).href;
 export const programPath = (name: string): string => fileURLToPath(new URL(`../bin/${name}.ts`, import.meta.url));
 
-/** Starts the program and waits for its ready line. One of this name that an earlier run left is ended first. */
+/** Starts the program and waits for its ready line. First stops any orphan of the same name from an earlier run. */
 export async function startProgram(options: ProgramOptions): Promise<Program> {
   const { name, dataDir, signal, failure, readyMs = 60_000 } = options;
   signal?.throwIfAborted();
@@ -78,7 +82,7 @@ export async function untilLogged<T>(
   const deadline = performance.now() + withinMs;
   for (;;) {
     signal?.throwIfAborted();
-    const exit = child.exit(); // before the log is read: an exited program has written everything
+    const exit = child.exit(); // check first, so that the log is complete if the program has exited
     const lines = (await readFile(child.logFile)).subarray(child.logStart).toString("utf8").split("\n").slice(0, -1);
     const cause = failure?.(lines);
     if (cause !== undefined) throw new Error(`${child.name} cannot start: ${cause}`);

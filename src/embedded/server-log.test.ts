@@ -15,10 +15,10 @@ test.each<[string, string[], string[]]>([
     ["worker", "Cannot find module"],
   ],
   ["a signal", ['{"cut', restart({ role: "worker", code: null, signal: "SIGKILL" })], ["worker", "SIGKILL"]],
-])("a role that exited is named with %s", (_, lines, named) => {
+])("the failure message for an exited role reports %s", (_, lines, named) => {
   for (const word of named) expect(roleFailure(lines)).toContain(word);
 });
 
-test("a ready line and warnings are no failure", () => {
+test("a ready line and warnings do not count as a failure", () => {
   expect(roleFailure(['{"ready":true,"role":"api"}', '{"level":40,"msg":"slow"}', "a warning"])).toBeUndefined();
 });

@@ -1,4 +1,7 @@
-/** What the log of a starting myriarchd says about its roles. It restarts a failed role forever; the quickstart must not wait for that. */
+/**
+ * Reads the state of myriarchd's roles from its startup log. myriarchd restarts a failed role forever, so the
+ * quickstart must detect the failure itself.
+ */
 
 type Entry = { msg?: unknown; role?: unknown; code?: unknown; signal?: unknown; backoffMs?: unknown };
 
@@ -13,7 +16,10 @@ function entryOf(line: string): Entry {
 export const isWorkerReady = (lines: readonly string[]): boolean =>
   lines.some((line) => entryOf(line).msg === "worker ready");
 
-/** Why a role exited last, if one did: from the supervising process's entry and the error that the role printed before it. */
+/**
+ * Describes the most recent exit of a role, if any, from the supervising process's log entry and the error that the
+ * role printed before it.
+ */
 export function roleFailure(lines: readonly string[]): string | undefined {
   const at = lines.findLastIndex((line) => entryOf(line).role !== undefined && entryOf(line).backoffMs !== undefined);
   if (at === -1) return undefined;

@@ -1,4 +1,4 @@
-/** PostgreSQL and Temporal for one data folder, or those that the environment names. */
+/** Starts PostgreSQL and Temporal for one data folder, or uses the external servers that environment variables name. */
 import { openDataFolder, type DataFolder } from "./data-folder.ts";
 import { keepRunning, type Running, type Server } from "./keep-running.ts";
 import { startPostgres, type Postgres } from "./postgres.ts";
@@ -11,11 +11,11 @@ export type Services = {
   folder: DataFolder;
   databaseUrl: string;
   temporalAddress: string;
-  /** Undefined for a Temporal of your own: its UI may be anywhere. */
+  /** Undefined for an external Temporal, whose UI address is unknown. */
   temporalUiUrl: string | undefined;
-  /** One line per service: what runs where, and from which source. No secret in it. */
+  /** One line per service, with its address, version and source. Contains no secrets. */
   describe(): string[];
-  /** Ends what was started here, Temporal before PostgreSQL, and gives the folder back. */
+  /** Stops the embedded servers, Temporal before PostgreSQL, and unlocks the folder. */
   stop(): Promise<void>;
 };
 
@@ -30,7 +30,7 @@ export type ServicesOptions = {
   signal?: AbortSignal | undefined;
 };
 
-/** Starts both servers together. `DATABASE_URL` and `TEMPORAL_ADDRESS` name running ones: then nothing is started. */
+/** Starts both servers concurrently. A server that `DATABASE_URL` or `TEMPORAL_ADDRESS` names is not started. */
 export async function startServices(options: ServicesOptions): Promise<Services> {
   const { log, env = process.env } = options;
   const folder = await openDataFolder(options.dataDir, log);

@@ -20,7 +20,7 @@ export type TemporalOptions = {
   log: (line: string) => void;
   /** Further dynamic configuration, each as `key=JSON`. */
   settings?: readonly string[] | undefined;
-  /** Without the Web UI, which has no authentication. */
+  /** Disables Temporal's Web UI, which has no authentication. */
   headless?: boolean | undefined;
   /** How long the histories of closed workflows are kept. Default: 90 days. */
   retentionMs?: number | undefined;
@@ -35,7 +35,7 @@ export type Temporal = {
   stop(): Promise<void>;
 };
 
-/** 1.4 s when quiet. Never QUIT: that is a goroutine dump. */
+/** An idle server stops in about 1.4 s. SIGQUIT is not used, because it dumps all goroutines. */
 const STOP: readonly StopStep[] = [
   { signal: "SIGINT", waitMs: 15_000 },
   { signal: "SIGKILL", waitMs: 5_000 },
@@ -44,14 +44,14 @@ const STOP: readonly StopStep[] = [
 const NEWER_FLAGS = ["--disable-config-env", "--disable-config-file", "--ui-disable-news-fetch"];
 const READY_MS = 60_000;
 const RETENTION_MS = 90 * 86_400_000;
-/** Temporal refuses less. */
+/** The shortest retention that Temporal accepts. */
 const MIN_RETENTION_MS = 3_600_000;
 const NAMESPACE = "default";
-/** The server polls its own queues at a capped rate; without these a chain of steps waits 50 ms for each. */
+/** The server polls its own queues at a capped rate; without these settings, each step in a sequence waits 50 ms. */
 const POLL_RATES = ["transfer", "timer", "visibility"].map((queue) => `history.${queue}ProcessorMaxPollRPS=1000`);
 const SETTINGS = [
   ...POLL_RATES,
-  // Otherwise it sends its cluster ID, platform and versions to Temporal Technologies every day.
+  // Otherwise the server sends its cluster ID, platform and versions to Temporal Technologies every day.
   "frontend.enableServerVersionCheck=false",
   // By default no timer fires sooner than in one second, and a new namespace is unknown for up to two.
   'history.timerProcessorMaxTimeShift="100ms"',
@@ -91,7 +91,7 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
       await untilServes(address, uiUrl, child, options);
       return { address, uiUrl, program, child, stop: async () => void (await child.stop()) };
     } catch (error) {
-      // All of it: a long stack trace may follow the cause.
+      // Read the full log, because a long stack trace may follow the cause.
       const said = logTail(child, Infinity);
       await child.stop();
       if (attempt >= 3 || !/address already in use|can't set (ui )?port/i.test(said)) throw withOrigin(error, program);
@@ -101,7 +101,7 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
   }
 }
 
-/** Which `temporal` failed matters most when it is one that we did not pin. */
+/** Names the binary that failed, which matters most if it is not a pinned one. */
 const withOrigin = (cause: unknown, { path, version, source }: FoundProgram): Error =>
   new Error(`cannot start ${path} (${version}, from ${source}; set MYRIARCH_TEMPORAL_BIN to use another binary)`, {
     cause,
@@ -142,7 +142,10 @@ async function endOrphans(database: string, log: (line: string) => void): Promis
   }
 }
 
-/** The program creates its schema only in a new file and migrates none: another version gets a file of its own. */
+/**
+ * Renames a database file that another server version created. Temporal creates its schema only in a new file, and
+ * never migrates it.
+ */
 async function setAsideOtherVersion(
   folder: string,
   database: string,

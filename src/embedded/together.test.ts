@@ -17,7 +17,7 @@ test("the first failure aborts the other tasks and is thrown once they have ende
   expect(ended).toEqual(["slow"]);
 });
 
-test("an abort from outside ends the tasks, and after it none begins", async () => {
+test("the caller's signal aborts running tasks and prevents new ones from starting", async () => {
   const ended: string[] = [];
   const ending = new AbortController();
   const running = together([slow(ended)], ending.signal);

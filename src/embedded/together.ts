@@ -1,4 +1,4 @@
-/** Start-up work that runs side by side and fails as one. */
+/** Runs startup tasks concurrently, and aborts all of them if one fails. */
 
 /**
  * Runs all `tasks` at once. The first failure, or `signal`, aborts the others. Settles only when every task has, so that

@@ -1,4 +1,4 @@
-/** Where programs are looked for. */
+/** Finds programs on PATH, and the folder of downloaded programs. */
 import { accessSync, constants } from "node:fs";
 import { delimiter, isAbsolute, join } from "node:path";
 

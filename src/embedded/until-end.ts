@@ -28,7 +28,7 @@ export function untilEnd(insist: () => void, launcherPid = launcherFromEnvironme
     };
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
       if (signal !== "SIGHUP" || !hangupIsIgnored()) process.on(signal, () => end(REASONS[signal]));
-    // No event tells of a parent's death; the parent id changes. The timer also keeps a program alive that only waits.
+    // A parent's death raises no event, so poll the parent PID. The timer also keeps an otherwise idle program alive.
     const timer = setInterval(() => {
       if (launcherPid !== undefined && process.ppid !== launcherPid) end("launcher gone");
     }, LOOK_FOR_LAUNCHER_MS);
@@ -37,7 +37,7 @@ export function untilEnd(insist: () => void, launcherPid = launcherFromEnvironme
 
 function launcherFromEnvironment(): number | undefined {
   const pid = Number(process.env["MYRIARCH_LAUNCHER_PID"]);
-  // A variable inherited from further up is not about our parent.
+  // Ignore a variable that was inherited from a more distant ancestor.
   return pid === process.ppid ? pid : undefined;
 }
 

@@ -10,7 +10,7 @@ import { lock } from "./lock-file.mjs";
 
 const say = (line) => process.stderr.write(`myriarch: ${line}\n`);
 
-/** What the build is made of: every file of `web/`, the packages, and the build itself. */
+/** A hash of the build's inputs: the sources in `web/`, package-lock.json and the build script. */
 export function sourcesOf(root) {
   const hash = createHash("sha256");
   const files = readdirSync(join(root, "web"), { recursive: true, withFileTypes: true })

@@ -19,7 +19,7 @@ export type PinnedWheel = {
   platforms: Readonly<Record<string, { wheel: string; program: string }>>;
 };
 
-/** Whether the file holds exactly the pinned program. */
+/** Whether the file exists and has the pinned program's hash. */
 export async function isPinnedProgram(file: string, pin: PinnedWheel): Promise<boolean> {
   if ((await stat(file).catch(missing)) === undefined) return false;
   return (await sha256(file)) === pin.platforms[platformKey()]?.program;

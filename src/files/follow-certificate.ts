@@ -6,7 +6,10 @@ import { REREAD_MS } from "../domain/config/rotation.ts";
 
 type Report = (level: "info" | "warn", fields: object, message: string) => void;
 
-/** Calls `read` until the server closes. While it throws, as between the writes of a pair, the last good files are served. */
+/**
+ * Calls `read` periodically until the server closes. While `read` throws, for example when only the certificate or only
+ * the key has been replaced, the previous files are served.
+ */
 export function followCertificate(
   server: Server,
   read: () => Promise<SecureContextOptions | undefined>,

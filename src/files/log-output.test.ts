@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createLogOutput } from "./log-output.ts";
 
-test("finishes a line that was cut off, drops whole lines, and counts them when there is room again", () => {
+test("a full log drops only complete lines, then finishes the partial line and reports the number dropped", () => {
   let [room, text] = [3, ""];
   const output = createLogOutput((bytes) => {
     if (room === 0) throw new Error("ENOSPC");

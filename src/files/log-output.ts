@@ -5,7 +5,7 @@
 import { writeSync } from "node:fs";
 
 export type LogOutput = { write: (chunk: string | Uint8Array) => void };
-/** Returns how many bytes it took, or throws. */
+/** Returns the number of bytes written, or throws. */
 type Write = (bytes: Uint8Array) => number;
 
 const MAX_QUEUED_BYTES = 1024 ** 2;

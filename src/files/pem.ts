@@ -4,7 +4,7 @@ import { createSecureContext } from "node:tls";
 
 export type PemFile = { file: string; pem: string };
 
-/** Node accepts any text as a CA, and then trusts no certificate. */
+/** Why the file has no usable certificate. Node.js itself accepts any text as a CA, and then trusts no certificate. */
 export function certificateProblem({ file, pem }: PemFile): string | undefined {
   if (errorOf(() => new X509Certificate(pem)) === undefined) return undefined;
   return pem.includes("CERTIFICATE-----")
@@ -21,7 +21,7 @@ export function pairProblem(cert: PemFile, key: PemFile): string | undefined {
 }
 
 function keyProblem({ file, pem }: PemFile): string | undefined {
-  // With a passphrase, OpenSSL does not ask the terminal for one.
+  // The empty passphrase stops OpenSSL from prompting for one.
   if (errorOf(() => createPrivateKey({ key: pem, passphrase: "" })) === undefined) return undefined;
   return pem.includes("ENCRYPTED")
     ? `${file} is protected by a passphrase; remove it with openssl pkey`

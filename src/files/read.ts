@@ -1,4 +1,4 @@
-/** Reads the files that people write, for all programs. Errors of the file system pass through with their `code`. */
+/** Reads user-provided files, for all programs. Errors of the file system pass through with their `code`. */
 import { readFile } from "node:fs/promises";
 import { decodePem, decodeText } from "../domain/text/decode.ts";
 import { decodeSecret } from "../domain/text/secret-text.ts";

@@ -13,13 +13,13 @@ const HOST = hostname().replaceAll(/[^\w.-]/g, "_");
 /** For folders whose owner cannot be checked. Every fetch touches its folder, so one this old is abandoned. */
 const ABANDONED_MS = 7 * 86_400_000;
 const OWNED = /^[0-9a-f]{16}-(?<host>[\w.-]+)-(?<pid>\d+)-(?<instance>[0-9a-f]{8})\.(?:git|part)$/;
-/** Names of releases before 0.2: without an owner. */
+/** Folder names from releases before 0.2, which do not identify an owner. */
 const UNOWNED = /^[0-9a-f]{16}\.git$|^clone-[0-9a-f-]+$/;
 
 export type CloneFolder = {
   /** The finished clone. */
   folder: string;
-  /** Where it is made, before it is renamed. */
+  /** The temporary folder in which the clone is created, before it is renamed to `folder`. */
   part: string;
 };
 

@@ -11,13 +11,13 @@ import { fetchRefs } from "./fetch.ts";
 import { GitFailed, runGit } from "./process.ts";
 import type { GitRemoteSettings } from "./settings.ts";
 
-/** Where the fetched head stands in the clone. */
+/** The ref under which the clone stores the fetched branch head. */
 export const HEAD_REF = "refs/myriarch/head";
 /** Each shallow fetch adds a pack. Above this number, the clone is repacked. */
 const MAX_PACKS = 50;
 export type Clone = {
   folder: string;
-  /** Brings the remote's head into the clone. Throws GitFailed. */
+  /** Fetches the remote branch's head into the clone. Throws GitFailed. */
   fetch(signal?: AbortSignal): Promise<void>;
   exists(): Promise<boolean>;
   drop(): Promise<void>;
@@ -40,7 +40,7 @@ export function openClone(settings: GitRemoteSettings): Clone {
         throw explained(error);
       });
       await markInUse(folder);
-      // what cannot be packed is fetched anew
+      // If repacking fails, clone again.
       if (!(await packIfMany(folder, settings, signal))) {
         await drop();
         await cloneAfresh(own, settings, signal);
@@ -79,7 +79,7 @@ const explained = (error: unknown): unknown =>
     ? new GitFailed(explainGitFailure(error.message) ?? error.message, { cause: error })
     : error;
 
-/** Tells other processes that the folder has an owner, also when a fetch brought nothing. */
+/** Touches the folder, so that other processes do not consider it abandoned when a fetch changed nothing. */
 async function markInUse(folder: string): Promise<void> {
   const now = new Date();
   await utimes(folder, now, now);

@@ -55,7 +55,7 @@ export async function gitAccess({ url, timeoutMs, credentials }: GitPeer): Promi
       // if this worker dies, a git that waits for a silent server still exits
       "http.lowSpeedLimit=1",
       `http.lowSpeedTime=${seconds}`,
-      // a header for one origin must not travel to another
+      // a redirect must not send the token to another origin
       `http.followRedirects=${usesToken ? "false" : "initial"}`,
     ].flatMap((setting) => ["-c", setting]),
     env: {
@@ -64,7 +64,7 @@ export async function gitAccess({ url, timeoutMs, credentials }: GitPeer): Promi
       ...(isWeb && URL.canParse(url) && proxyOverrides(new URL(url))),
       GIT_ALLOW_PROTOCOL: "https:http:ssh:git:file",
       GIT_SSH_COMMAND: sshCommand(seconds, credentials),
-      // by environment, not by argument: arguments are readable by every account
+      // The token goes in the environment, because every account can read command-line arguments.
       ...(usesToken && {
         GIT_CONFIG_COUNT: "1",
         GIT_CONFIG_KEY_0: `http.${new URL(url).origin}/.extraHeader`,
@@ -82,7 +82,7 @@ function authorizationOf({ username, hostname }: URL, token: string): [scheme: s
   return ["Basic", Buffer.from(`${user}:${token}`).toString("base64")];
 }
 
-/** The usual variables as git's own: its TLS library may not know them. */
+/** Copies SSL_CERT_FILE and SSL_CERT_DIR to Git's own variables, because its TLS library may ignore them. */
 const certificates = (): Record<string, string> => {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folder } = process.env;
   return { ...(file && { GIT_SSL_CAINFO: file }), ...(folder && { GIT_SSL_CAPATH: folder }) };

@@ -8,7 +8,7 @@ import { GitFailed, runGit } from "./process.ts";
 export type GitFetch = {
   /** Git refspecs. The caller has validated their names. */
   refspecs: readonly string[];
-  /** Only the newest commit of each. */
+  /** Fetches only the newest commit of each ref. */
   shallow: boolean;
   /** With `shallow`: this many commits instead of one. */
   depth?: number;

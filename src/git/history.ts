@@ -1,4 +1,4 @@
-/** Reads the ancestors of a commit. The clone holds only heads, so it is deepened when an ancestor is needed. */
+/** Reads the ancestors of a commit. The clone is shallow, so it is deepened when an ancestor is needed. */
 import type { HistoryEntry } from "../domain/commit/ancestry.ts";
 import { HEAD_REF, type Clone } from "./clone.ts";
 import { fetchRefs } from "./fetch.ts";
@@ -8,7 +8,10 @@ import type { GitRemoteSettings } from "./settings.ts";
 export type GitHistory = {
   /** `head` and its ancestors, newest first, fetched to `depth`. Empty if the remote no longer has `head`. */
   readHistory(head: string, depth: number, signal?: AbortSignal): Promise<HistoryEntry[]>;
-  /** The ID of the tree at `path`. Null: the commit has no such folder. Undefined: the commit is not within `depth`. */
+  /**
+   * The ID of the tree at `path`. Null if the commit has no such folder, and undefined if the commit is not within
+   * `depth`.
+   */
   readTree(commit: string, depth: number, signal?: AbortSignal): Promise<string | null | undefined>;
 };
 

@@ -75,7 +75,7 @@ export class EmptyRevision extends GitFailed {}
 
 type TreeEntry = RepositoryEntry & { oid: string };
 
-/** Every entry at and below `path`, with the content of those that validation reads. */
+/** Lists every entry at and below `path`. Only the files that validation reads include their content. */
 export async function readFiles(
   folder: string,
   commit: string,

@@ -1,7 +1,7 @@
 /**
- * Runs the git commands that talk to a remote, each in a process group of its own, so that its time limit and the end of an
- * activity also end its helpers (ssh, git-remote-https): simple-git interrupts git alone, and an ssh that waits for a silent
- * server would stay. The group also ends when this process is killed: its guard reads a pipe that then closes.
+ * Runs each git command that talks to a remote in its own process group, so that a timeout or cancellation also kills
+ * its helpers (ssh, git-remote-https). simple-git would interrupt only git, and leave an ssh that waits for a silent
+ * server. If this process is killed, a guard sees its pipe close and kills the group.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 
@@ -24,7 +24,7 @@ const GUARDED = `exec 3<&0
 (exec 2>/dev/null; cat <&3 >/dev/null; kill -9 0) &
 exec git "$@" 3<&- </dev/null`;
 
-/** Resolves when git ends with 0; its group is gone by then in every case. Rejects with GitFailed. */
+/** Resolves if git exits with 0, and otherwise rejects with GitFailed. Either way, its process group is killed. */
 export async function runGit(args: readonly string[], { cwd, env, timeoutMs, signal }: GitRun): Promise<void> {
   const child = spawn("/bin/sh", ["-c", GUARDED, "git", ...args], {
     cwd,
@@ -53,7 +53,7 @@ export async function runGit(args: readonly string[], { cwd, env, timeoutMs, sig
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
-    // a helper that outlived git, or a grandchild that git forgot
+    // Kill any helper processes that outlived git.
     killGroup(child);
   }
 }
@@ -61,7 +61,10 @@ export async function runGit(args: readonly string[], { cwd, env, timeoutMs, sig
 const NOT_FOUND = 127;
 const isCommand = (arg: string): boolean => /^(?:fetch|init|gc)$/.test(arg);
 
-/** "close", not "exit": a child process may still hold the pipe. After a kill, none does. */
+/**
+ * Waits for "close" instead of "exit", because a helper may still write to standard error. Killing the group closes
+ * that pipe too.
+ */
 const exitOf = (child: ChildProcess): Promise<number | string | null> =>
   new Promise((resolve, reject) => {
     child.once("error", (error) => reject(new GitFailed(`git cannot be started: ${error.message}`, { cause: error })));

@@ -59,7 +59,7 @@ test("the head's commit, author and subject are fetched, and exactly the files o
   expect(Buffer.from(file?.bytes ?? []).toString()).toBe("a: 1\n");
 });
 
-test("files keep every byte, also those that are no text, and empty ones", async () => {
+test("binary and empty files are read byte for byte", async () => {
   const odd = Buffer.from([0xff, 0xfe, 0, 10, 13, 10, 0x80]);
   await repository.write({ "empty.yaml": "" });
   await writeFile(join(repository.work, "odd.yaml"), odd);
@@ -68,7 +68,7 @@ test("files keep every byte, also those that are no text, and empty ones", async
   expect(files.map(({ bytes }) => Buffer.from(bytes ?? [1]).toString("hex"))).toEqual(["", odd.toString("hex")]);
 });
 
-test("a force-push is simply the new head: no merge, no error", async () => {
+test("a force-pushed commit becomes the new head, without a merge or an error", async () => {
   const first = await repository.push("one", { "a.yaml": "a: 1\n" });
   const from = remote();
   expect((await from.fetchHead()).commit).toBe(first);
@@ -108,7 +108,7 @@ test("a truncated or emptied clone is recreated at the next poll", async () => {
 });
 
 test("a clone that was interrupted leaves nothing behind", async () => {
-  // no process has the greatest number that Linux gives plus one
+  // 4194305 is above Linux's maximum PID, so no process has it.
   const left = `${"0".repeat(16)}-${hostname()}-4194305-00000000`;
   for (const name of [`${left}.part`, `${left}.git`])
     await mkdir(join(repository.folder, "clones", name), { recursive: true });
@@ -135,7 +135,7 @@ test.each(unreadable)("%s is sync_failed, never an empty revision", async (_, se
   });
 });
 
-test("only what lies at and below gitops.path is listed; symbolic links and submodules come with their mode [G13][G31]", async () => {
+test("only entries under gitops.path are listed, including symbolic links and submodules with their modes [G13][G31]", async () => {
   await repository.write({ "deploy/a.yaml": "a: 1\n", "b.yaml": "b: 1\n" });
   await symlink("a.yaml", join(repository.work, "deploy", "link.yaml"));
   await repository.git("add", "-A");
@@ -147,14 +147,14 @@ test("only what lies at and below gitops.path is listed; symbolic links and subm
   expect(await names(from, commit)).toEqual(["100644 a.yaml read", "120000 link.yaml", "160000 sub"]);
 });
 
-describe("what may not reach git", () => {
+describe("validation of the settings that are passed to git", () => {
   test("a branch that is an option is refused before any process starts", async () => {
     const mark = join(repository.folder, "pwned");
     expect(() => remote({ branch: `--upload-pack=touch ${mark}` })).toThrow("gitops.branch");
     expect(existsSync(mark)).toBe(false);
   });
   test.each(["-u", "", "a b", "a..b", "a~1", "x.lock", "a/.b", "@", "a@{1}", "refs/*", "a\nb", "/a", "a/"])(
-    "the branch %j",
+    "the branch %j is rejected",
     (branch) => {
       expect(() => remote({ branch })).toThrow("gitops.branch");
     },
@@ -171,10 +171,10 @@ describe("what may not reach git", () => {
     "not a url",
     "x",
     "https://x/\n",
-  ])("the URL %j", (url) => {
+  ])("the URL %j is rejected", (url) => {
     expect(() => remote({ url })).toThrow("gitops.url");
   });
-  test.each(["../x", "/x", "x/", "a//b", "./a"])("the path %j", (path) => {
+  test.each(["../x", "/x", "x/", "a//b", "./a"])("the path %j is rejected", (path) => {
     expect(() => remote({ path })).toThrow("gitops.path");
   });
   test.each(["lb-auto-voc", "feature/x_1", "release-1.2", "ünï"])("the harmless branch %s works", async (branch) => {
@@ -196,7 +196,7 @@ describe("what may not reach git", () => {
   });
 });
 
-test("hooks and settings of the account do not run", async () => {
+test("the clone is bare and has no hooks", async () => {
   await repository.push("one", { "a.yaml": "a: 1\n" });
   const from = remote();
   await from.fetchHead();
@@ -205,7 +205,7 @@ test("hooks and settings of the account do not run", async () => {
   expect(existsSync(join(cloneFolder(), "hooks"))).toBe(false);
 });
 
-describe("a server that accepts and stays silent", () => {
+describe("a Git server that accepts connections but never responds", () => {
   const silent = async (): Promise<{ server: Server; port: number }> => {
     const server = createServer(() => undefined);
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -220,11 +220,11 @@ describe("a server that accepts and stays silent", () => {
           const line = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
           return /git|ssh/.test(line) && new RegExp(`127\\.0\\.0\\.1:${port}/|-p ${port} `).test(line) ? [line] : [];
         } catch {
-          return []; // it ended meanwhile
+          return []; // the process has exited
         }
       });
 
-  test.each(["git", "http", "ssh"])("over %s the fetch ends by its time limit and no child is left", async (scheme) => {
+  test.each(["git", "http", "ssh"])("over %s, the fetch times out and leaves no child process", async (scheme) => {
     const { port } = await silent();
     const from = remote({ url: `${scheme}://127.0.0.1:${port}/x.git`, timeoutMs: 500 });
     // The peer never answers, so only the time limit can end the fetch.
@@ -232,7 +232,7 @@ describe("a server that accepts and stays silent", () => {
     await expect.poll(() => children(port)).toEqual([]);
   });
 
-  test("cancelling ends it too, and when the server is back the next fetch works", async () => {
+  test("an aborted fetch leaves no child process, and a later fetch from a working remote succeeds", async () => {
     const { port } = await silent();
     const abort = new AbortController();
     const fetching = remote({ url: `git://127.0.0.1:${port}/x.git` }).fetchHead(abort.signal);

@@ -14,11 +14,14 @@ import type { GitRemoteSettings } from "./settings.ts";
 export type GitRemote = GitHistory & {
   /** Fetches the branch's head. Throws `sync_failed`. */
   fetchHead(signal?: AbortSignal): Promise<Head>;
-  /** Entries at and below `path` of a commit, with the content of those that validation reads. Throws `sync_failed`. */
+  /** A commit's entries under `path`, with content for the files that validation reads. Throws `sync_failed`. */
   readRevision(commit: string, limits: Limits, signal?: AbortSignal): Promise<RepositoryFile[]>;
 };
 
-/** Throws `sync_failed` at once when branch, URL or path could reach git as something else than a name. */
+/**
+ * Throws `sync_failed` immediately if the branch, URL or path is invalid, for example if git could read it as an
+ * option.
+ */
 export function createGitRemote(settings: GitRemoteSettings): GitRemote {
   for (const [what, problem] of [
     ["gitops.branch", validateBranch(settings.branch)],
@@ -30,7 +33,7 @@ export function createGitRemote(settings: GitRemoteSettings): GitRemote {
   const clone = openClone(settings);
   const inTurn = oneAtATime();
   const { timeoutMs, path } = settings;
-  /** A read that fails in this clone may succeed in a fresh one. */
+  /** Runs a read, and deletes the clone after an unexpected error, because the read may succeed in a fresh clone. */
   const reading = <T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> =>
     work().catch(async (error: unknown) => {
       if (!(error instanceof GitFailed) && signal?.aborted !== true) await clone.drop();

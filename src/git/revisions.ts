@@ -1,7 +1,7 @@
 /**
- * Single revisions for `myrctl`: of a remote, fetched once, or of a repository on this machine, whose objects are
- * borrowed. Both are read from a bare repository of ours in a temporary folder, by the code that reads the server's clone:
- * no work tree, no hook, nothing of the repository's own configuration.
+ * Reads single revisions for `myrctl`, from a remote (fetched once) or a local repository (through Git alternates).
+ * Both are read from a temporary bare repository by the same code as the server's clone, so the source repository's
+ * work tree, hooks and configuration have no effect.
  */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -16,11 +16,14 @@ import { readFiles } from "./objects.ts";
 import { GitFailed, runGit } from "./process.ts";
 
 export type Revisions = {
-  /** The commit that `revision` names; of a single ref that was fetched, always that one. Throws GitFailed. */
+  /**
+   * Resolves `revision` to a commit ID. If a single ref was fetched, always returns that ref's commit. Throws
+   * GitFailed.
+   */
   commitOf: (revision: string) => Promise<string>;
-  /** Entries at and below `path` of the commit, with the content of those that validation reads. Throws GitFailed. */
+  /** The commit's entries under `path`, with content for the files that validation reads. Throws GitFailed. */
   read: (commit: string, path: string, limits: Limits) => Promise<RepositoryFile[]>;
-  /** Removes what was fetched. To be called in every case. */
+  /** Deletes the temporary repository. The caller must always call it. */
   remove: () => Promise<void>;
 };
 export type RemoteToRead = {
@@ -29,10 +32,13 @@ export type RemoteToRead = {
   /** Timeout per git process. */
   timeoutMs: number;
   signal?: AbortSignal | undefined;
-  /** Where to fetch to; the system's folder for temporary files when absent. */
+  /** Where to create the temporary repository. Default: the system's temporary folder. */
   temporaryDir?: string | undefined;
 };
-/** A branch, a tag or a commit (the remote's own HEAD when empty), or everything that branches and tags reach. */
+/**
+ * What to fetch: one branch, tag or commit (the remote's HEAD if `ref` is empty), or the history of all branches and
+ * tags.
+ */
 export type DesiredState = { kind: "ref"; ref: string } | { kind: "history" };
 
 type Place = { folder: string; timeoutMs: number; signal?: AbortSignal | undefined };
@@ -43,7 +49,10 @@ const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
 const SHORT_COMMIT = /^[0-9a-f]{4,64}$/;
 const NO_SUCH_REF = /couldn't find remote ref|not our ref|no such remote ref/i;
 
-/** Fetches from a remote as the server does, into a folder that `remove` removes. Throws GitFailed, and leaves nothing. */
+/**
+ * Fetches from a remote, as the server does, into a temporary folder. On failure, deletes the folder and throws
+ * GitFailed.
+ */
 export async function fetchRevisions(remote: RemoteToRead, wanted: DesiredState): Promise<Revisions> {
   const problem = validateGitUrl(remote.url);
   if (problem !== undefined) throw new GitFailed(`the URL ${problem}`);
@@ -56,14 +65,15 @@ export async function fetchRevisions(remote: RemoteToRead, wanted: DesiredState)
 }
 
 /**
- * The repository that `folder` lies in. `prefix` is the folder's place in it, without slashes at the ends. Throws GitFailed
- * when there is none.
+ * Opens the repository that contains `folder`, or throws GitFailed if there is none. `prefix` is the folder's path in
+ * the repository, without leading or trailing slashes.
  */
 export async function borrowRevisions(
   folder: string,
   limits: { timeoutMs: number; signal?: AbortSignal | undefined },
 ): Promise<{ revisions: Revisions; prefix: string }> {
-  // objects are read and nothing is run: whose repository it is does not matter (a container's checkout has another owner)
+  // Any owner is safe, because objects are only read and nothing is run. A checkout in a container often has another
+  // owner.
   const ask = (...args: string[]): Promise<string> =>
     askGit(["-c", "safe.directory=*", ...args], { folder, ...limits });
   const [prefix = "", objects = ""] = (await ask("rev-parse", "--show-prefix", "--git-path", "objects")).split("\n");
@@ -76,7 +86,9 @@ export async function borrowRevisions(
   return { revisions, prefix: prefix.replace(/\/$/, "") };
 }
 
-/** The last commit that HEAD of the repository around `folder` shares with `commit`. Undefined if the clone has none. */
+/**
+ * The merge base of `commit` and HEAD in the repository that contains `place.folder`. Undefined if the clone has none.
+ */
 export const forkPointOf = (commit: string, place: Place): Promise<string | undefined> =>
   askGit(["-c", "safe.directory=*", "merge-base", "--end-of-options", "HEAD", commit], place).catch(
     (error: unknown) => {
@@ -122,11 +134,14 @@ async function prepare(
   }
 }
 
-/** simple-git's own errors, of one line. */
+/** Converts a simple-git error to a one-line GitFailed. */
 const failed = (cause: unknown): GitFailed =>
   new GitFailed(cause instanceof Error ? (cause.message.trim().split("\n")[0] ?? "") : String(cause), { cause });
 
-/** A name is looked up as branch (what the server reads), then as tag; a shortened commit needs the history. */
+/**
+ * Tries `ref` first as a branch, which is what the server reads, and then as a tag. An abbreviated commit ID requires
+ * the full history.
+ */
 async function fetchRef(remote: RemoteToRead, folder: string, ref: string): Promise<void> {
   const problem = ref === "" ? undefined : validateBranch(ref);
   if (problem !== undefined) throw new RevisionRefused("invalid", `the ref ${problem}`);
@@ -159,7 +174,7 @@ const candidatesOf = (ref: string): string[] => {
 
 const EVERYTHING = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"] as const;
 
-/** `HEAD`, `HEAD~2` and the like mean the remote's own. */
+/** Fetches all branches and tags. Afterwards, revisions such as `HEAD~2` refer to the remote's HEAD. */
 async function fetchHistory(remote: RemoteToRead, folder: string): Promise<void> {
   const refspecs = [...EVERYTHING, `+HEAD:${FETCHED}`];
   await fetchRefs(folder, remote, { refspecs, shallow: false, signal: remote.signal });

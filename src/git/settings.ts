@@ -3,11 +3,11 @@
 export type GitRemoteSettings = {
   url: string;
   branch: string;
-  /** `gitops.path`: only what lies at and below it is read. */
+  /** `gitops.path`. Only files under this folder are read. */
   path: string;
   /** Applies to each git process, including its helpers. */
   timeoutMs: number;
-  /** A folder that no other process uses. */
+  /** The folder in which each process creates its own clone. */
   cloneDir: string;
   credentials?: GitCredentials | undefined;
 };
@@ -20,5 +20,5 @@ export type GitCredentials = {
   sshKeyFile?: string | undefined;
   knownHostsFile?: string | undefined;
 };
-/** A remote, and how long it may take. */
+/** The settings that a single fetch needs. */
 export type GitPeer = Pick<GitRemoteSettings, "url" | "timeoutMs" | "credentials">;

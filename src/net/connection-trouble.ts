@@ -1,6 +1,6 @@
 import { proxyErrorIn } from "./proxy-error.ts";
 
-/** The code of a failed connection: its message may name the whole address. */
+/** Describes a failed connection. Uses the error's code, because its message may contain the full address. */
 export function connectionTrouble(error: unknown, timeoutMs: number): string {
   if (error instanceof Error && error.name === "TimeoutError") return `no response within ${timeoutMs / 1_000} s`;
   const fromProxy = proxyErrorIn(error);

@@ -1,6 +1,6 @@
 /**
- * The undici dispatcher for outbound requests. It chooses the route for each request, so a redirect may take another.
- * HTTPS is tunneled. Plain HTTP is forwarded, because most proxies allow CONNECT only to port 443.
+ * The undici dispatcher for outbound requests. It chooses the route for each request, so a redirect may take a
+ * different route. HTTPS is tunneled. Plain HTTP is forwarded, because most proxies allow CONNECT only to port 443.
  */
 import type { LookupFunction, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
@@ -13,11 +13,14 @@ export type DispatcherOptions = {
   connectTimeoutMs?: number;
   /** Longest wait for the headers, and for each chunk of the body. */
   idleTimeoutMs?: number;
-  /** For the destination. An HTTPS proxy is verified against the default CAs, and gets no client certificate. */
+  /**
+   * TLS options for the destination. An HTTPS proxy is verified against the default CAs, and gets no client
+   * certificate.
+   */
   tls?: Pick<ConnectionOptions, "ca" | "cert" | "key" | "rejectUnauthorized"> | undefined;
   /** Used for direct connections only: a proxy resolves names itself. */
   lookup?: LookupFunction;
-  /** `{}` ignores the proxy. */
+  /** The source of the proxy variables. Pass `{}` to use no proxy. */
   env?: Environment;
 };
 

@@ -14,7 +14,10 @@ import { trustedCertificates, trustSystemCertificates } from "./system-ca.ts";
 const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 const WITHOUT_BODY = new Set([204, 205, 304]);
 
-/** For one origin. A redirect is an error, unless it is `manual`. `extraCa` (PEM) is trusted in addition to the system's CAs. */
+/**
+ * Creates a `fetch` for one origin. A redirect is an error, unless the request sets `redirect: "manual"`. `extraCa`
+ * (PEM) is trusted in addition to the system's CAs.
+ */
 export function createFetch(origin: URL, extraCa: string | undefined, env: Environment): typeof globalThis.fetch {
   const proxy = proxyFor(origin, env);
   const server = proxy instanceof ProxyError ? undefined : proxy;

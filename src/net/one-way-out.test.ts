@@ -1,4 +1,4 @@
-/** A client that is built outside this folder would ignore the proxy. */
+/** An HTTP client that is built outside this folder would ignore the proxy. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

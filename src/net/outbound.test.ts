@@ -124,7 +124,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
   describe.each([
     ["undici", viaUndici],
     ["node:http", viaNode],
-  ])("%s", (_, send) => {
+  ])("the %s client", (_, send) => {
     it.each(["http", "https"] as const)("reaches an %s site, which never sees the credentials", async (scheme) => {
       await expect(send(at(scheme, "site.test"), {})).rejects.toThrow();
       expect(await send(at(scheme, "site.test"), through(proxy.url))).toBe("POST body");
@@ -156,7 +156,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
         expect(await send(at(scheme, "site.test"), env)).toBe("POST body");
     });
 
-    it("says why the proxy failed, without credentials or destination", async () => {
+    it("reports why the proxy failed, without revealing credentials or the destination", async () => {
       const anonymous = `http://127.0.0.1:${proxy.port}`;
       const site = at("https", "site.test");
       for (const [url, proxyUrl, code] of [
@@ -183,7 +183,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
     expect(seen.map(({ socket }) => (socket as tls.TLSSocket).authorized)).toEqual([true]);
   });
 
-  it("tunnels the enrollment probe, and tells the proxy's refusal from the server's", async () => {
+  it("tunnels the enrollment probe, and distinguishes the proxy's refusal from the server's", async () => {
     const probe = (endpoint: string) => probeServer({ endpoint, token: "token", tls: { ca } });
     expect(await probe(`wss://site.test:${ports.https}/`)).toBeUndefined();
     expect(await probe(`ws://site.test:${ports.ws}/`)).toBeUndefined();
@@ -191,7 +191,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
     expect(await probe(`wss://site.test:${ports.https}/`)).toContain("HTTPS_PROXY");
   });
 
-  it("reaches an executor, and names the proxy when that refuses", async () => {
+  it("reaches an executor, and names the proxy if the proxy refuses", async () => {
     const http = createExecutorHttp(() => new Date());
     onTestFinished(() => http.close());
     const ask = (host: string, verifyTls: boolean) =>
@@ -241,7 +241,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
     await expect(download(`${at("https", BLOCKED)}a`, "blocked")).rejects.toThrow(/HTTPS_PROXY.*403/);
   });
 
-  it("makes Git take the same route", async () => {
+  it("makes Git follow the same proxy and NO_PROXY rules", async () => {
     const ask = async (url: string): Promise<string[]> => {
       seen = [];
       const { env } = await gitAccess({ url, timeoutMs: 120_000 });

@@ -1,4 +1,4 @@
-/** The settings of a server process that libraries cannot be given one by one. */
+/** Process-wide outbound settings, for libraries that cannot be configured individually. */
 import { hasProxy, logProxies } from "./proxy-settings.ts";
 import { trustSystemCertificates } from "./system-ca.ts";
 

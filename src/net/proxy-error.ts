@@ -13,7 +13,7 @@ export class ProxyError extends Error {
   }
 }
 
-/** Finds it among the causes of an error, because `fetch` and most libraries wrap it. */
+/** Finds a `ProxyError` among the causes of an error, because `fetch` and most libraries wrap it. */
 export function proxyErrorIn(error: unknown): ProxyError | undefined {
   for (let at = error, depth = 0; at instanceof Error && depth < 8; at = at.cause, depth++)
     if (at instanceof ProxyError) return at;

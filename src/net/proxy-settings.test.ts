@@ -23,7 +23,7 @@ test.each<[string, Environment, string]>([
   ["https://a.test", { ...BOTH, no_proxy: "b.test", NO_PROXY: "a.test" }, "http://secure:1"],
   ["https://a.test", { HTTPS_PROXY: "socks5://proxy:1080" }, "PROXY_INVALID"],
   ["https://a.test", { HTTPS_PROXY: "socks5://proxy:1080", NO_PROXY: "a.test" }, "direct"],
-])("%s with %j goes to %s", (url, env, route) => {
+])("a request to %s with the environment %j is routed to %s", (url, env, route) => {
   expect(routeOf(url, env)).toBe(route);
 });
 
@@ -44,7 +44,7 @@ test.each<[string, string[], string[]]>([
     ["[2001:db8::2]"],
   ],
   [",,. 10.0.0.0/33 10.0.0.0/ /8 :443 [] *.", [], ["10.0.0.1", "a.test"]],
-])("NO_PROXY=%j", (NO_PROXY, direct, proxied) => {
+])("NO_PROXY=%j exempts only matching hosts and loopback", (NO_PROXY, direct, proxied) => {
   const hosts = [...direct, ...proxied];
   expect(hosts.filter((host) => isProxied(new URL(`https://${host}`), { ...BOTH, NO_PROXY }))).toEqual(proxied);
 });

@@ -4,9 +4,9 @@ import { ProxyError } from "./proxy-error.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 export type ProxyServer = {
-  /** The environment variable that names it. */
+  /** The name of the environment variable that configures this proxy. */
   variable: string;
-  /** Without credentials. */
+  /** The proxy's URL, without credentials. */
   url: URL;
   /** `Proxy-Authorization`, if the variable has credentials. */
   headers: Record<string, string>;
@@ -48,7 +48,7 @@ export function logProxies(
 
 export const isSecure = ({ protocol }: URL): boolean => protocol === "https:" || protocol === "wss:";
 export const portOf = (url: URL): number => Number(url.port || (isSecure(url) ? 443 : 80));
-/** Without the brackets of an IPv6 address or the final dot of a name. */
+/** The host name, without the brackets of an IPv6 address or a trailing dot. */
 export const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[|[\].]$/g, "");
 
 function variableFor(url: URL, env: Environment): Variable | undefined {
@@ -58,7 +58,7 @@ function variableFor(url: URL, env: Environment): Variable | undefined {
   return [...THIS_MACHINE, ...exceptions].some((entry) => matches(entry, url)) ? undefined : variable;
 }
 
-/** Through a proxy, these would reach the proxy's machine. */
+/** These addresses are never proxied, because they would reach the proxy's machine instead of this one. */
 const THIS_MACHINE = ["localhost", "127.0.0.0/8", "::1", "0.0.0.0", "::"];
 
 function matches(entry: string, url: URL): boolean {

@@ -7,7 +7,7 @@ import { ProxyError } from "./proxy-error.ts";
 import { hostOf, isSecure, portOf, type ProxyServer } from "./proxy-settings.ts";
 
 type Options = {
-  /** Absent: the socket talks to the proxy itself. */
+  /** The destination of the CONNECT tunnel. If undefined, the socket talks to the proxy itself. */
   tunnelTo: URL | undefined;
   timeoutMs: number;
   signal?: AbortSignal;
@@ -22,7 +22,7 @@ export async function openProxySocket(proxy: ProxyServer, { tunnelTo, timeoutMs,
   const giveUp = (): void => void socket.destroy(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" }));
   const timer = setTimeout(giveUp, timeoutMs);
   signal?.addEventListener("abort", giveUp);
-  socket.on("error", () => undefined); // between two owners, an error must not end the process
+  socket.on("error", () => undefined); // an error before the caller adds its listener must not crash the process
   try {
     await once(socket, secure ? "secureConnect" : "connect");
     if (tunnelTo !== undefined) await openTunnel(socket, proxy, tunnelTo);

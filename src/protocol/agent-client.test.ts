@@ -19,7 +19,7 @@ const HEALTH = {
 };
 const DESCRIPTION = { identifyingAttributes: new Map([["service.name", "x"]]), nonIdentifyingAttributes: new Map() };
 
-/** A server that answers what the test says, and keeps what it got. */
+/** A scripted OpAMP server that records the messages it receives. */
 type Script = {
   endpoint: string;
   heard: AgentToServer[];
@@ -149,7 +149,7 @@ describe("an agent sends", () => {
   });
 
   it("only changes after a reconnect, and continues its sequence", async () => {
-    // It reconnects at once: only between the two connections is there a moment without one.
+    // The client reconnects immediately, so `onDisconnected` is the only chance to make a change while it is offline.
     const agent: AgentClient = start({ onDisconnected: () => agent.update(["health"]) });
     await eventually("the first message", () => server.heard.length === 1);
     server.sockets[0]?.terminate();
@@ -160,7 +160,7 @@ describe("an agent sends", () => {
     ]);
   });
 
-  it("nothing into a connection that is closing, so that the next one finds no gap", async () => {
+  it("nothing on a closing connection, so that the sequence has no gap after the reconnect", async () => {
     const opamp = { destinationEndpoint: "", heartbeatIntervalSeconds: 1n };
     start();
     await eventually("the first message", () => server.heard.length === 1);
@@ -203,7 +203,7 @@ describe("an agent sends", () => {
     expect(server.closes).toEqual([1000]);
   });
 
-  it("no heartbeats when the server switches them off, and at its interval when it names one", async () => {
+  it("heartbeats at the interval that the server sets, and none if that is 0", async () => {
     const off = (heartbeatIntervalSeconds: bigint) => ({
       connectionSettings: { hash: Buffer.of(1), opamp: { destinationEndpoint: "", heartbeatIntervalSeconds } },
     });
@@ -219,8 +219,8 @@ describe("an agent sends", () => {
   });
 });
 
-describe("another UID", () => {
-  it("is used at once on the same connection, with a continued sequence and full state", async () => {
+describe("another instance UID", () => {
+  it("assigned by the server is used on the same connection, with a continued sequence and full state", async () => {
     server.answer = ({ instanceUid }) =>
       instanceUid === UID ? { agentIdentification: { newInstanceUid: OTHER } } : {};
     const agent = start();
@@ -234,7 +234,7 @@ describe("another UID", () => {
     expect(server.upgrades).toHaveLength(1);
   });
 
-  it("of a message for somebody else is ignored", async () => {
+  it("in a server message causes that message to be ignored", async () => {
     server.answer = () => undefined;
     start();
     await eventually("the first message", () => server.heard.length === 1);
@@ -246,7 +246,7 @@ describe("another UID", () => {
 });
 
 describe("a server that refuses", () => {
-  it.each([503, 429])("with %i and Retry-After is asked again no earlier", async (status) => {
+  it.each([503, 429])("with %i is not retried before its Retry-After", async (status) => {
     server.refuse = [{ status, headers: { "Retry-After": "1" } }];
     const began = performance.now();
     start();
@@ -267,7 +267,7 @@ describe("a server that refuses", () => {
     expect(server.upgrades.map(({ headers }) => headers.authorization)).toEqual(["Bearer old", "Bearer new"]);
   });
 
-  it("with a redirect never gets the credential sent elsewhere", async () => {
+  it("with a redirect is retried, and the credential is not sent to the redirect's target", async () => {
     const elsewhere = await startScript();
     server.refuse = [{ status: 302, headers: { Location: elsewhere.endpoint } }];
     start();
@@ -276,7 +276,7 @@ describe("a server that refuses", () => {
     await elsewhere.stop();
   });
 
-  it("with UNAVAILABLE is left alone for as long as it said", async () => {
+  it("with UNAVAILABLE is not retried before the delay that it requested", async () => {
     server.answer = ({ sequenceNum }) =>
       sequenceNum === 0n
         ? { errorResponse: { type: 2, errorMessage: "busy", retryAfterNanoseconds: 700_000_000n } }
@@ -303,7 +303,7 @@ describe("a server that refuses", () => {
     await eventually("another connection", () => server.upgrades.length >= 2);
   });
 
-  it("a handler that fails does not end the conversation", async () => {
+  it("a message handler that throws does not stop later messages", async () => {
     const agent = start({
       onMessage: (message) => {
         received.push(message);

@@ -10,7 +10,7 @@ import { decodeServerToAgent, DEFAULT_MAX_MESSAGE_BYTES, encodeAgentToServer } f
 import { AGENT_CAPABILITY, hasBit, SERVER_ERROR, SERVER_FLAG } from "./messages.ts";
 import type { AgentToServer, CustomMessage, ServerToAgent } from "./messages.ts";
 
-/** What an agent reports of itself. An absent part is never sent. */
+/** The state that an agent reports. An absent part is never sent. */
 export type AgentState = Pick<
   AgentToServer,
   | "agentDescription"
@@ -22,7 +22,7 @@ export type AgentState = Pick<
   | "availableComponents"
 >;
 export type StateKey = keyof AgentState;
-/** Everything that full state holds, whatever the transport. */
+/** The parts of a full state report, for any transport. */
 export const STATE_KEYS: readonly StateKey[] = [
   "agentDescription",
   "health",
@@ -40,27 +40,30 @@ export type AgentLog = {
 };
 
 export type AgentClientOptions = {
-  /** ws:// or wss:// URL; its path is used as it stands. */
+  /** ws:// or wss:// URL; its path is used unchanged. */
   endpoint: string;
-  /** Sent at each connect; a function is asked each time, so that a changed token file counts. Never logged. */
+  /** Sent on each connect. A function is called each time, so that a changed token file takes effect. Never logged. */
   headers: Record<string, string> | (() => Record<string, string>);
   instanceUid: string;
   capabilities: bigint;
-  /** The state as of now; asked whenever something is sent. */
+  /** Returns the current state. Called before each message is sent. */
   state: () => AgentState;
-  /** Every message of the server, in order, after the client has followed it (new UID, full state, heartbeat). */
+  /**
+   * Called for every server message, in order, after the client has applied any new UID, full state request or
+   * heartbeat interval in it.
+   */
   onMessage: (message: ServerToAgent) => void | Promise<void>;
   onConnected?: () => void;
   onDisconnected?: () => void;
-  /** A connection was refused or broke; `reason` holds no credential. */
+  /** Called when a connection is refused or fails. `reason` contains no credential. */
   onConnectionError?: (reason: string) => void;
   log: AgentLog;
-  /** The silence towards the server after which a heartbeat is sent; default 30 s; 0: no heartbeats. */
+  /** A heartbeat is sent after this long without another message. Default: 30 s. 0 disables heartbeats. */
   heartbeatIntervalMs?: number;
   tls?: { ca?: string | Buffer; cert?: string | Buffer; key?: string | Buffer; rejectUnauthorized?: boolean };
   /** Opens the connections, for example through a proxy. `stop` destroys it. */
   agent?: Agent | undefined;
-  /** Which of this machine's addresses to connect from; a simulator's many connections need more than one has ports. */
+  /** The source address. A simulator needs several, because it opens more connections than one address has ports. */
   localAddress?: string;
   /** Returns a random number in [0, 1). Default: Math.random. */
   chance?: () => number;
@@ -69,10 +72,10 @@ export type AgentClientOptions = {
 export type AgentClient = {
   /** Connects, and keeps reconnecting until `stop`. */
   start(): void;
-  /** Tells the server the named parts of the state: now, or at the next connect. */
+  /** Sends the named parts of the state to the server, immediately or at the next connect. */
   update(changed: readonly StateKey[]): void;
   sendFull(): void;
-  /** Says agent_disconnect, closes with 1000; resolves when the socket is gone (at most 3 s). */
+  /** Sends `agent_disconnect` and closes with code 1000. Resolves when the socket has closed, within 3 s. */
   stop(): Promise<void>;
   readonly instanceUid: string;
   readonly connected: boolean;
@@ -86,11 +89,17 @@ export type CuttableClient = AgentClient & {
 };
 
 const HEARTBEAT_MS = 30_000;
-/** Flow reports come every two heartbeats. With this much slack, the next one replaces a heartbeat instead of following it. */
+/**
+ * Stretches the heartbeat interval after a custom message. Data flow reports are sent every two heartbeats, so the next
+ * report then replaces a heartbeat instead of following it.
+ */
 const AFTER_CUSTOM = 1.03;
 const HANDSHAKE_MS = 30_000;
 const STOP_MS = 3_000;
-/** A server answers each message: one that is silent over this many heartbeats is gone, whatever TCP believes. */
+/**
+ * The server answers every message. After this many heartbeat intervals of silence, the connection counts as dead even
+ * if TCP stays open.
+ */
 const SILENT_HEARTBEATS = 3;
 
 export function createAgentClient(options: AgentClientOptions): CuttableClient & CustomSender {
@@ -177,7 +186,7 @@ class Client implements CuttableClient, CustomSender {
     this.waitAtLeastMs = 0;
     const socket = new WebSocket(endpoint, {
       headers: typeof headers === "function" ? headers() : headers,
-      // A redirect would send the credential elsewhere: it is refused like any other answer that is no upgrade.
+      // Following a redirect would send the credential elsewhere, so it is treated as a refused connection.
       followRedirects: false,
       perMessageDeflate: false,
       handshakeTimeout: HANDSHAKE_MS,
@@ -228,7 +237,7 @@ class Client implements CuttableClient, CustomSender {
     this.retry = setTimeout(() => this.connect(), delayMs);
   }
 
-  /** Sends what the server does not know yet; with nothing new it is a heartbeat. */
+  /** Sends the unsent parts of the state. If there are none, the message is a heartbeat. */
   private send(extra: Pick<AgentToServer, "agentDisconnect" | "customMessage"> = {}): void {
     const state = this.options.state();
     const message: AgentToServer = {
@@ -242,7 +251,7 @@ class Client implements CuttableClient, CustomSender {
     this.unsent.clear();
     const frame = encodeAgentToServer(message);
     if (frame.length <= DEFAULT_MAX_MESSAGE_BYTES) this.socket?.send(frame);
-    // The gap in the sequence makes the server ask again: by then the state may fit.
+    // The gap in the sequence makes the server request the full state, which may fit by then.
     else this.options.log.warn({ bytes: frame.length }, "dropped a message that is too large");
     this.armHeartbeat(extra.customMessage === undefined ? 1 : AFTER_CUSTOM);
   }
@@ -252,7 +261,7 @@ class Client implements CuttableClient, CustomSender {
     if (this.state === "stopped") return;
     if (this.heartbeatMs === 0 || !hasBit(this.options.capabilities, AGENT_CAPABILITY.reportsHeartbeat)) return;
     this.beat = setTimeout(() => {
-      // A closing socket drops what it is given, and the gap would cost a full state at the next connect.
+      // A closing socket drops messages, and the sequence gap would force a full state report at the next connect.
       if (this.connected && performance.now() - this.heardAt <= SILENT_HEARTBEATS * this.heartbeatMs) this.send();
       else this.socket?.terminate();
     }, this.heartbeatMs * intervals);
@@ -298,7 +307,7 @@ class Client implements CuttableClient, CustomSender {
     if (renamed) {
       this.formerUid = this.uid;
       this.uid = agentIdentification.newInstanceUid;
-      // The server knows nothing of the new name yet.
+      // The server has no state for the new UID yet.
       for (const key of STATE_KEYS) this.unsent.add(key);
     }
     const heartbeat = connectionSettings?.opamp?.heartbeatIntervalSeconds;

@@ -1,4 +1,4 @@
-/** AgentToServer between the wire and plain data. */
+/** Converts AgentToServer messages between protobuf objects and plain data. */
 import type { opamp as pb } from "./generated/opamp.js";
 import { malformed } from "./malformed.ts";
 import type { AgentToServer, PackageStatus, PackageStatuses } from "./messages.ts";
@@ -102,7 +102,7 @@ const toPackageStatus = (m: pb.PackageStatus.$Properties): PackageStatus => ({
       }),
 });
 
-/** Enum numbers that this release does not know are sent as they are: hence the cast. */
+/** The cast lets enum numbers that this release does not know pass through unchanged. */
 export function fromAgentToServer(m: AgentToServer): pb.AgentToServer.$Properties {
   const { agentDescription, effectiveConfig, packageStatuses, availableComponents } = m;
   return {

@@ -10,7 +10,7 @@ describe("reconnecting", () => {
     expect(middle).toEqual([750, 1_125, 1_688, 28_833, 60_000, 60_000]);
     expect(reconnectDelayMs(1_000, 0.999)).toBeLessThanOrEqual(90_000);
   });
-  it("is never earlier than the server said", () => {
+  it("never happens earlier than the server requested", () => {
     fc.assert(
       fc.property(
         fc.nat(50),

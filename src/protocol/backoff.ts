@@ -13,7 +13,7 @@ export function reconnectDelayMs(attempt: number, chance: number, atLeastMs = 0)
   return Math.round(Math.max(own, atLeastMs * (1 + chance / 2)));
 }
 
-/** Reads an HTTP Retry-After: seconds or a date. Undefined when there is none or it says nothing. */
+/** Reads an HTTP Retry-After: seconds or a date. Undefined if the header is absent or cannot be parsed. */
 export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
   if (header === undefined) return undefined;
   if (/^\d{1,9}$/.test(header.trim())) return Number(header.trim()) * 1000;

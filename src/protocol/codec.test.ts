@@ -12,7 +12,7 @@ const bytes = (text: string): Uint8Array => Uint8Array.from(hex(text));
 const agentBase = { instanceUid: UID, capabilities: 0x2819n, flags: 0n };
 const serverBase = { instanceUid: UID, flags: 0n, capabilities: 0n };
 
-/** Parsed and written again byte for byte by opamp-go as well. */
+/** opamp-go also decodes and re-encodes these frames byte for byte. */
 const AGENT_FRAMES: [name: string, frame: string, message: AgentToServer][] = [
   ["heartbeat", `00${UID_FIELD}1005209950`, { ...agentBase, sequenceNum: 5n }],
   ["last message", `00${UID_FIELD}10062099504a00`, { ...agentBase, sequenceNum: 6n, agentDisconnect: true }],
@@ -99,7 +99,7 @@ describe("golden frames", () => {
     expect(decodeServerToAgent(hex(frame))).toEqual(message);
     expect(Buffer.from(encodeServerToAgent(message)).toString("hex")).toBe(frame);
   });
-  it("the first message of a client has no sequence field; a frame without header is read", () => {
+  it("a frame without a header or sequence field decodes with sequence number 0", () => {
     expect(decodeAgentToServer(hex(UID_FIELD)).sequenceNum).toBe(0n);
   });
 });
@@ -116,7 +116,7 @@ const health = (more: Partial<ComponentHealth> = {}): ComponentHealth => ({
 const nested = (depth: number): ComponentHealth =>
   depth === 1 ? health() : health({ componentHealthMap: new Map([["a", nested(depth - 1)]]) });
 
-describe("64 bits, odd keys, odd values", () => {
+describe("encoding of 64-bit numbers and unusual keys and values", () => {
   it("nanoseconds and 64-bit numbers keep every digit", () => {
     const message: AgentToServer = {
       ...agentBase,
@@ -135,7 +135,7 @@ describe("64 bits, odd keys, odd values", () => {
     expect(decodeAgentToServer(encodeAgentToServer(message))).toEqual(message);
   });
 
-  it("keys like __proto__ and constructor are keys", () => {
+  it("map keys such as __proto__ and constructor survive a round trip without polluting prototypes", () => {
     const componentHealthMap = new Map(["__proto__", "constructor", "", "10", "9"].map((key) => [key, health()]));
     const read = decodeHealth(encodeHealth(health({ componentHealthMap })));
     expect(new Set(read.componentHealthMap.keys())).toEqual(new Set(componentHealthMap.keys()));
@@ -160,7 +160,7 @@ describe("64 bits, odd keys, odd values", () => {
   });
 });
 
-describe("what is refused", () => {
+describe("the decoder rejects", () => {
   it.each([
     ["a header that is not 0", "05aa"],
     ["a UID of 15 bytes", `000a0f${"11".repeat(15)}`],
@@ -172,7 +172,7 @@ describe("what is refused", () => {
     ["an endless varint", `00${UID_FIELD}10${"ff".repeat(11)}`],
     ["text that is no UTF-8", `00${UID_FIELD}2a0422028080`],
     ["a group that does not end", `00${UID_FIELD}7b`],
-  ])("%s", (_, frame) => {
+  ])("malformed input: %s", (_, frame) => {
     expect(() => decodeAgentToServer(hex(frame))).toThrow(Malformed);
   });
 
@@ -180,12 +180,12 @@ describe("what is refused", () => {
     expect(() => decodeAgentToServer(Buffer.alloc(11), 10)).toThrow(/larger than 10 bytes/);
   });
 
-  it(`components nested deeper than ${MAX_NESTING}, and no less`, () => {
+  it(`components nested deeper than ${MAX_NESTING}, but not at that depth`, () => {
     expect(decodeHealth(encodeHealth(nested(MAX_NESTING)))).toEqual(nested(MAX_NESTING));
     expect(() => decodeHealth(encodeHealth(nested(MAX_NESTING + 1)))).toThrow(Malformed);
   });
 
-  it("a bomb of 3,000 levels, without ending the process", () => {
+  it("a message nested 3,000 levels deep, without crashing", () => {
     let body: Buffer = Buffer.alloc(0);
     const chunks: Buffer[] = [];
     for (let depth = 0; depth < 3_000; depth++) {
@@ -196,7 +196,7 @@ describe("what is refused", () => {
     expect(() => decodeHealth(Buffer.concat([...chunks.toReversed(), body]))).toThrow(Malformed);
   });
 
-  it("attribute values nested without end", () => {
+  it("attribute values that are nested too deeply", () => {
     const bomb = Array.from({ length: MAX_NESTING + 2 }).reduce<AnyValue>((inner) => [inner], "x");
     const identifyingAttributes: Attributes = new Map([["a", bomb]]);
     const message = {
@@ -236,7 +236,7 @@ describe("fuzz, seeded", () => {
       .map(({ children, ...rest }) => ({ ...rest, componentHealthMap: new Map(children) })),
   })).health;
 
-  it("any health report comes back as it was", () => {
+  it("any health report survives a round trip", () => {
     fc.assert(
       fc.property(anyHealth, (report) => {
         expect(decodeHealth(encodeHealth(report))).toEqual(report);
@@ -245,7 +245,7 @@ describe("fuzz, seeded", () => {
     );
   });
 
-  it("whatever bytes arrive, they are a message or Malformed, and nothing else happens", () => {
+  it("arbitrary bytes either decode or throw Malformed", () => {
     const frames = [...AGENT_FRAMES, ...SERVER_FRAMES].map(([, frame]) => hex(frame));
     const damaged = fc
       .tuple(fc.constantFrom(...frames), fc.array(fc.tuple(fc.nat(200), fc.nat(255)), { maxLength: 6 }), fc.nat(200))

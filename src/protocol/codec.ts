@@ -13,7 +13,7 @@ import { fromHealth, toHealth } from "./wire.ts";
 
 export { Malformed } from "./malformed.ts";
 
-/** What the specification recommends; sender and receiver both keep to it. */
+/** The size limit that the OpAMP specification recommends. It applies to both sending and receiving. */
 export const DEFAULT_MAX_MESSAGE_BYTES = 64 * 1024 ** 2;
 
 /** The frame of a message, header byte included. */
@@ -24,15 +24,15 @@ export const encodeAgentToServer = (message: AgentToServer): Uint8Array =>
 export const encodeServerToAgent = (message: ServerToAgent): Uint8Array =>
   framed(pb.ServerToAgent.encode(fromServerToAgent(message), writer()).finish());
 
-/** Throws Malformed when the frame is no AgentToServer, names no agent, or is larger than `maxBytes`. */
+/** Throws Malformed if the frame is not an AgentToServer, has no valid instance UID, or is larger than `maxBytes`. */
 export const decodeAgentToServer = (frame: Uint8Array, maxBytes = DEFAULT_MAX_MESSAGE_BYTES): AgentToServer =>
   decoded(frame, maxBytes, (body) => toAgentToServer(pb.AgentToServer.decode(body)));
 
-/** Throws Malformed when the frame is no ServerToAgent or is larger than `maxBytes`. */
+/** Throws Malformed if the frame is not a ServerToAgent or is larger than `maxBytes`. */
 export const decodeServerToAgent = (frame: Uint8Array, maxBytes = DEFAULT_MAX_MESSAGE_BYTES): ServerToAgent =>
   decoded(frame, maxBytes, (body) => toServerToAgent(pb.ServerToAgent.decode(body)));
 
-/** Bytes of a health report alone, as they are kept in the database. */
+/** Encodes a health report without a frame, as it is stored in the database. */
 export const encodeHealth = (health: ComponentHealth): Uint8Array =>
   Uint8Array.from(pb.ComponentHealth.encode(fromHealth(health), writer()).finish());
 
@@ -40,7 +40,7 @@ export const encodeHealth = (health: ComponentHealth): Uint8Array =>
 export const decodeHealth = (bytes: Uint8Array): ComponentHealth =>
   guarded(() => toHealth(pb.ComponentHealth.decode(asBuffer(bytes))));
 
-/** Half a surrogate pair would become bytes that Go refuses to read: it is sent as U+FFFD. */
+/** A writer that replaces a lone surrogate with U+FFFD, because Go rejects invalid UTF-8. */
 function writer(): protobuf.Writer {
   const made = protobuf.Writer.create();
   const plain = made.string.bind(made);

@@ -1,4 +1,4 @@
-/** The custom message that hands an updater the configuration that belongs to the package offered in the same message. */
+/** The custom message that accompanies a package offer, and gives the updater the configuration for that package. */
 import { BRAND } from "../domain/brand.ts";
 import type { AgentRemoteConfig, CustomMessage, ServerToAgent } from "./messages.ts";
 import { encodeRemoteConfig } from "./remote-config.ts";
@@ -8,7 +8,7 @@ export const handoverMessage = (config: AgentRemoteConfig): CustomMessage => ({
   data: encodeRemoteConfig(config),
 });
 
-/** The encoded `AgentRemoteConfig` that a message hands over, unchecked; undefined if it hands over none. */
+/** The encoded `AgentRemoteConfig` in a handover message, not yet validated. Undefined for any other message. */
 export function handedOverConfig({ customMessage }: Pick<ServerToAgent, "customMessage">): Uint8Array | undefined {
   const { capability, type } = BRAND.configHandover;
   return customMessage?.capability === capability && customMessage.type === type ? customMessage.data : undefined;

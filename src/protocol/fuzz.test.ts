@@ -1,4 +1,7 @@
-/** Random and damaged frames, the same in each run. MYRIARCH_SEED gives others (test/support/setup/chance.ts). */
+/**
+ * Fuzzes the decoder with random and corrupted frames. They are the same in each run, unless MYRIARCH_SEED is set
+ * (test/support/setup/chance.ts).
+ */
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeAgentToServer, decodeServerToAgent, encodeAgentToServer, Malformed } from "./codec.ts";
@@ -59,7 +62,9 @@ function read(frame: Uint8Array): AgentToServer | undefined {
   }
 }
 
-/** What the scan says of a frame that the decoder takes is what the decoder says. Returns how far the frame got. */
+/**
+ * Asserts that the scan and the decoder agree on a frame that decodes. Returns the last stage that the frame reached.
+ */
 function check(frame: Uint8Array): "malformed" | "decoded" | "compared" {
   const message = read(frame);
   try {
@@ -79,7 +84,7 @@ function check(frame: Uint8Array): "malformed" | "decoded" | "compared" {
   return "compared";
 }
 
-it("whatever bytes arrive, they are a message or Malformed; scan and decoder agree; nothing is kept of them [A4]", () => {
+it("arbitrary bytes decode or throw Malformed, the scan agrees with the decoder, and no memory leaks [A4]", () => {
   const outcomes = { malformed: 0, decoded: 0, compared: 0 };
   const before = process.memoryUsage().rss;
   const frame = fc.oneof(damaged, fc.uint8Array({ maxLength: 300 }));

@@ -29,7 +29,7 @@ const report = (time: bigint, last: Partial<ComponentHealth> = {}): ComponentHea
   });
 const bytesOf = (health: ComponentHealth): Buffer => Buffer.from(encodeHealth(health));
 const same = (a: ComponentHealth, b: ComponentHealth): boolean => isSameButTimes(bytesOf(a), bytesOf(b));
-/** What remains of a report without the times of its statuses. */
+/** The report with all status timestamps set to 0. */
 const timeless = (health: ComponentHealth): ComponentHealth => ({
   ...health,
   statusTimeUnixNano: 0n,
@@ -37,7 +37,7 @@ const timeless = (health: ComponentHealth): ComponentHealth => ({
 });
 
 describe("two health reports", () => {
-  it("are the same when only times of statuses differ, at every level", () => {
+  it("match if only their status timestamps differ, at any level", () => {
     expect(same(report(5n), report(6n))).toBe(true);
     expect(same(report(5n), report(2n ** 64n - 1n))).toBe(true);
   });
@@ -48,13 +48,13 @@ describe("two health reports", () => {
     ["an error", { lastError: "x" }],
     ["an attribute", { attributes: new Map([["a", "b"]]) }],
     ["a component", { componentHealthMap: new Map([["x", component()]]) }],
-  ])("are not when %s differs, however deep", (_, more) => {
+  ])("do not match if %s differs in a nested component", (_, more) => {
     expect(same(report(5n), report(6n, more))).toBe(false);
   });
-  it("are not when a time is there in one of them only", () => {
+  it("do not match if only one of them has timestamps", () => {
     expect(same(report(5n), report(0n))).toBe(false);
   });
-  it("are the same only if the decoder finds nothing but times, whatever bytes are damaged [A5]", () => {
+  it("match after random corruption only if the decoded reports differ in nothing but timestamps [A5]", () => {
     const known = bytesOf(report(5n));
     const damaged = fc
       .array(fc.tuple(fc.nat(known.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })

@@ -11,7 +11,7 @@ const TIME_BYTES = 8;
 const COMPONENT = 0x32;
 const ENTRY_VALUE = 0x12;
 
-/** Where the times are in a report that was seen before. */
+/** Caches the byte offsets of the timestamps in each known report. */
 const timesOf = new WeakMap<Buffer, readonly number[]>();
 let scratch = Buffer.alloc(4_096);
 

@@ -5,7 +5,7 @@
  */
 
 export type AnyValue = string | boolean | bigint | number | Uint8Array | AnyValue[] | Map<string, AnyValue> | null;
-/** Integers are bigint, doubles are number; of two equal keys the last wins. */
+/** Integers are bigint, doubles are number; for a duplicate key, the last value wins. */
 export type Attributes = Map<string, AnyValue>;
 
 export type AgentDescription = { identifyingAttributes: Attributes; nonIdentifyingAttributes: Attributes };
@@ -40,7 +40,7 @@ export type PackageStatus = {
   agentHasHash: Uint8Array;
   serverOfferedVersion: string;
   serverOfferedHash: Uint8Array;
-  /** PACKAGE_STATUS; another number is kept as it came. */
+  /** A `PACKAGE_STATUS` value. An unknown number is kept unchanged. */
   status: number;
   errorMessage: string;
   downloadDetails?: { downloadPercent: number; downloadBytesPerSecond: number };
@@ -124,7 +124,7 @@ export type ServerErrorResponse = { type: number; errorMessage: string; retryAft
 export type AgentRemoteConfig = { config: ConfigMap; configHash: Uint8Array };
 export const COMMAND = { restart: 0 } as const;
 
-/** Of connection settings only the part about the OpAMP connection itself is read; this server never offers any. */
+/** The only part of the connection settings that is decoded: the settings of the OpAMP connection itself. */
 export type OpampConnectionSettings = {
   destinationEndpoint: string;
   headers?: Header[];
@@ -148,7 +148,7 @@ export type ServerToAgent = {
 
 export const hasBit = (bits: bigint, bit: bigint): boolean => (bits & bit) !== 0n;
 
-/** Text of an attribute; undefined when it is absent or no text. */
+/** An attribute's value, or undefined if it is absent or not a string. */
 export const textAttribute = (attributes: Attributes, key: string): string | undefined => {
   const value = attributes.get(key);
   return typeof value === "string" ? value : undefined;

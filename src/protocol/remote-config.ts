@@ -1,11 +1,14 @@
-/** An `AgentRemoteConfig` by itself, as a supervisor keeps the last one that it was sent. */
+/**
+ * Encodes and decodes a bare `AgentRemoteConfig`, the format in which a supervisor stores its last received
+ * configuration.
+ */
 import { decodeServerToAgent } from "./codec.ts";
 import { opamp as pb } from "./generated/opamp.js";
 import type { AgentRemoteConfig } from "./messages.ts";
 import { Malformed } from "./malformed.ts";
 import { fromConfigMap } from "./wire.ts";
 
-/** Field 3 of a message from the server, length-delimited; before it the frame's header. */
+/** The frame header, followed by the tag of ServerToAgent's field 3 (`remote_config`, length-delimited). */
 const AS_FIELD_OF_A_MESSAGE = [0, 0x1a];
 
 /** Throws `Malformed` for invalid bytes. Empty input is an empty configuration. */

@@ -16,7 +16,7 @@ const health = {
 };
 
 describe("the scan of a frame", () => {
-  it("finds what a heartbeat says", () => {
+  it("finds a heartbeat's UID, sequence number and capabilities", () => {
     const frame = encodeAgentToServer({ instanceUid: UID, sequenceNum: 300n, capabilities: 0x2819n, flags: 0n });
     const scan = scanAgentToServer(frame);
     expect(scan).toMatchObject({ plain: true, sequenceNum: 300, capabilities: 0x2819, healthAt: -1 });
@@ -50,7 +50,7 @@ describe("the scan of a frame", () => {
     expect(scanAgentToServer(frame)).toBeUndefined();
   });
 
-  it("agrees with the decoder about everything that it calls plain", () => {
+  it("agrees with the decoder on every frame that it marks as plain", () => {
     const base = encodeAgentToServer({ instanceUid: UID, sequenceNum: 77n, capabilities: 0x2819n, flags: 0n, health });
     const damaged = fc
       .tuple(fc.array(fc.tuple(fc.nat(base.length - 1), fc.nat(255)), { maxLength: 4 }), fc.nat(8))
@@ -67,7 +67,8 @@ describe("the scan of a frame", () => {
         try {
           message = decodeAgentToServer(frame);
         } catch {
-          // Not well-formed inside: the server takes the short way only for bytes it decoded before.
+          // A field's content is malformed. That is safe: the server uses the fast path only for bytes it decoded
+          // before.
           return;
         }
         expect(BigInt(scan.sequenceNum ?? -1)).toBe(message.sequenceNum);

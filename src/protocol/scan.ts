@@ -3,15 +3,15 @@
  * nearly all traffic. Anything unusual goes to the full decoder.
  */
 export type Scan = {
-  /** Offset of the 16 bytes of the instance UID; -1: absent or of another length. */
+  /** Offset of the instance UID, or -1 if it is absent or not 16 bytes long. */
   uidAt: number;
   /** Undefined when it does not fit a double exactly. */
   sequenceNum: number | undefined;
   capabilities: number | undefined;
-  /** Where the health sub-message is; -1: absent. */
+  /** Offset of the health sub-message, or -1 if it is absent. */
   healthAt: number;
   healthEnd: number;
-  /** Nothing but UID, sequence number, capabilities, and at most one health report. */
+  /** True if the frame contains only the UID, sequence number, capabilities and at most one health report. */
   plain: boolean;
   /** Like `plain`, but it may also have a custom message. */
   plainButCustom: boolean;
@@ -53,7 +53,7 @@ function scanField(scan: Scan, reader: Reader, tag: number): boolean {
   }
   const length = type === 2 ? varint(reader) : type === 1 ? 8 : type === 5 ? 4 : undefined;
   if (length === undefined || reader.at + length > reader.frame.length) return false;
-  // Of two health reports, the first is not the one that the decoder returns.
+  // Leave a frame with two health reports to the decoder, which would not return the first one.
   if (tag === 0x2a && scan.healthAt >= 0) return false;
   if (tag === 0x0a && length === 16 && scan.uidAt === -1) scan.uidAt = reader.at;
   else if (tag === 0x2a) {
@@ -65,7 +65,7 @@ function scanField(scan: Scan, reader: Reader, tag: number): boolean {
   return true;
 }
 
-/** Undefined when it is cut, or too large to be exact. */
+/** Undefined if the varint is truncated, or too large to be exact. */
 function varint(reader: Reader): number | undefined {
   let value = 0;
   for (let factor = 1; factor <= LARGEST_EXACT; factor *= 128) {

@@ -1,11 +1,14 @@
-/** ServerToAgent between the wire and plain data. */
+/** Converts ServerToAgent messages between protobuf objects and plain data. */
 import type { opamp as pb } from "./generated/opamp.js";
 import { malformed } from "./malformed.ts";
 import type { OpampConnectionSettings, PackageAvailable, ServerErrorResponse, ServerToAgent } from "./messages.ts";
 import { uidFromBytes, uidToBytes } from "./uid.ts";
 import { fromConfigMap, toBigInt, toBytes, toConfigMap, toHeaders, toLong, toMap, toRecord } from "./wire.ts";
 
-/** The instance UID may be empty: opamp-go's client does not check it, and an error answer to garbage has none. */
+/**
+ * The instance UID may be empty: opamp-go's client does not check it, and the error response to a malformed message has
+ * none.
+ */
 export function toServerToAgent(m: pb.ServerToAgent.$Properties): ServerToAgent {
   const { errorResponse, remoteConfig, connectionSettings, packagesAvailable, customMessage } = m;
   const result: ServerToAgent = {
@@ -72,7 +75,7 @@ const toPackage = (m: pb.PackageAvailable.$Properties): PackageAvailable => ({
       }),
 });
 
-/** Enum numbers that this release does not know are sent as they are: hence the cast. */
+/** The cast lets enum numbers that this release does not know pass through unchanged. */
 export function fromServerToAgent(m: ServerToAgent): pb.ServerToAgent.$Properties {
   const { errorResponse, remoteConfig, packagesAvailable, connectionSettings, agentIdentification } = m;
   return {

@@ -20,10 +20,10 @@ describe("instance UIDs", () => {
     ["not one", undefined],
     [UID.replaceAll("-", ""), undefined],
     ["", undefined],
-  ])("written by others: %j is read as %s", (text, uid) => {
+  ])("in external text are normalized: %j is read as %s", (text, uid) => {
     expect(readUid(text)).toBe(uid);
   });
-  it("made by us are version 7, variant 10, of this millisecond [U10]", () => {
+  it("are generated as UUID version 7, variant 10, with the given timestamp [U10]", () => {
     const uid = uuidV7(0x0190a1b2c3d4, new Uint8Array(10).fill(0xff));
     expect(uid).toBe("0190a1b2-c3d4-7fff-bfff-ffffffffffff");
   });

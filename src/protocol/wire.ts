@@ -3,7 +3,7 @@ import type { opamp as pb } from "./generated/opamp.js";
 import type { Attributes, AnyValue, ComponentDetails, ComponentHealth, ConfigMap, Header } from "./messages.ts";
 import { malformed } from "./malformed.ts";
 
-/** Deeper nesting of components or attribute values is hostile: honest collectors need four levels. */
+/** The nesting limit for components and attribute values, against hostile input. Real collectors need four levels. */
 export const MAX_NESTING = 32;
 
 const deeper = (depth: number): number => {
@@ -17,25 +17,25 @@ type Long = pb.AgentToServer["sequenceNum"];
 export const toBigInt = (value: Long | null | undefined): bigint =>
   value == null ? 0n : (BigInt(value.high >>> 0) << 32n) | BigInt(value.low >>> 0);
 
-/** Throws a RangeError for what does not fit 64 bits without sign. */
+/** Throws a RangeError if the value does not fit an unsigned 64-bit integer. */
 export function toLong(value: bigint): Long {
   if (value < 0n || value > 0xffff_ffff_ffff_ffffn) throw new RangeError(`${value} does not fit uint64`);
   return bitsOf(value);
 }
 
-/** The generated code reads nothing but the two halves. */
+/** A plain object is enough, because the generated code reads only `low` and `high`. */
 const bitsOf = (value: bigint): Long =>
   ({ low: Number(BigInt.asIntN(32, value)), high: Number(BigInt.asIntN(32, value >> 32n)) }) as Long;
 
-/** A copy: what is kept must not hold on to the whole received frame. */
+/** Copies the bytes, so that a stored value does not keep the entire received frame in memory. */
 export const toBytes = (value: Uint8Array | null | undefined): Uint8Array => Uint8Array.from(value ?? []);
 
-/** A Map, because keys come from outside. */
+/** Returns a Map, because the keys are untrusted and may be `__proto__`. */
 export function toMap<A, B>(record: Record<string, A> | null | undefined, convert: (value: A) => B): Map<string, B> {
   return new Map(Object.entries(record ?? {}).map(([key, value]) => [key, convert(value)]));
 }
 
-/** An object without prototype, which the generated code can walk whatever the keys are; in a fixed order. */
+/** Returns an object without a prototype, so that any key is safe. Keys are sorted to make the encoding canonical. */
 export function toRecord<A, B>(map: ReadonlyMap<string, A>, convert: (value: A) => B): Record<string, B> {
   const record = Object.create(null) as Record<string, B>;
   for (const [key, value] of Array.from(map).toSorted(([a], [b]) => (a < b ? -1 : 1))) record[key] = convert(value);

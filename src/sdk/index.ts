@@ -1,4 +1,7 @@
-/** `import "myriarch"`: the public client (docs/guides/automation.md#the-typed-client). Everything exported here is a promise to users. */
+/**
+ * `import "myriarch"`: the public client (docs/guides/automation.md#the-typed-client). Everything exported here is
+ * public API.
+ */
 import { createAuthorizedApi } from "../client/authorized.ts";
 import type { Api } from "../client/client.ts";
 import { followEvents, type StreamNews } from "../client/events.ts";
@@ -16,13 +19,16 @@ export type ClientOptions = {
   /** For example `https://fleet.example.com`. */
   server: string;
   token: string;
-  /** For each try of a request. Default: 30,000. */
+  /** The timeout for each attempt of a request. Default: 30,000. */
   timeoutMs?: number;
   /** For a proxy or a private CA. Default: the global `fetch`. */
   fetch?: typeof globalThis.fetch;
 };
 
-/** An event says what to read again. After `reset`, events were lost: read everything again. */
+/**
+ * A `change` event names the topic to read again. A `reset` event means that events were lost, so read everything
+ * again.
+ */
 export type ServerEvent =
   | { type: "connected" }
   | { type: "change"; topic: string }

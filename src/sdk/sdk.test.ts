@@ -4,7 +4,7 @@ import type { View } from "../workflows/legacy/state.ts";
 import * as rest from "./index.ts";
 import * as temporal from "./temporal.ts";
 
-test("the public names are exactly these", () => {
+test("the SDK's entry points export only the public names", () => {
   expect(Object.keys(rest).toSorted()).toEqual(["ApiProblem", "NoAnswer", "createClient", "unwrap"]);
   expect(Object.keys(temporal).toSorted()).toEqual(["progress", "signals", "updates", "workflowIds"]);
 });
@@ -29,7 +29,7 @@ test.each([
   expect(() => rest.createClient({ server: url, token })).toThrow(message);
 });
 
-test("an error has its code, also one that this release does not know", async () => {
+test("an API error keeps its code, even one that this release does not know", async () => {
   const problem = { type: "", title: "", status: 409, code: "newer", detail: "", instance: "", requestId: "" };
   const fetch = async (): Promise<Response> => Response.json(problem, { status: 409 });
   const client = rest.createClient({ server: "https://fleet.example.com", token: "t", fetch });

@@ -12,7 +12,9 @@ export const workflowIds = {
 const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "skip-window"] as const;
 export type Control = (typeof CONTROLS)[number];
 export type ControlRequest = {
-  /** Audited as a claim, because the server cannot authenticate the sender. */
+  /**
+   * Who sends the control. The audit log records it as unverified, because the server cannot authenticate the sender.
+   */
   by?: string;
   reason?: string;
   /** For `approve`. Set it, so that a late approval cannot approve the next wave. */

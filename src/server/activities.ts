@@ -40,7 +40,7 @@ export type WorkerActivities = {
   close: () => Promise<void>;
 };
 
-/** Opens staging and clients. `close` ends connections and threads; what activities left on disk stays. */
+/** Opens staging and clients. `close` ends connections and threads, but deletes no files. */
 export async function createActivities(
   settings: ServerSettings,
   shared: Shared,
@@ -119,7 +119,7 @@ function executors(rules: SecretRules, deps: Pick<Shared, "pool" | "listener"> &
   };
 }
 
-/** What people are told, and what is looked at for them. */
+/** The activities that send notifications, and the periodic checks that raise notices. */
 function telling(
   { notifications: targets, server, artifacts }: ServerSettings,
   { sender, ...it }: Pick<Shared, "pool"> & { log: Logger; sender: Sender },

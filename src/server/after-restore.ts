@@ -14,14 +14,14 @@ import { openShared, type Shared } from "./load.ts";
 import { followDepotTokens } from "./secrets.ts";
 
 export type RestoreOptions = { finish?: boolean; withoutDepot?: string[] };
-/** `unknown`: digests that it keeps and the restored rows do not want. */
+/** A depot's state. `unknown` lists the digests in its artifact set that are not in the restored database's set. */
 type Asked = { node: DepotClient; generation: number; unknown: string[] };
 
 const POOL_SIZE = 2;
 const refused = (because: string) => failure("restore_refused", { because });
 const listed = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
 
-/** Returns what to tell the operator, line by line. A run that was cut off is completed by the next one. */
+/** Returns the lines to print for the operator. If a run is interrupted, the next one completes it. */
 export async function afterRestore(settings: ServerSettings, options: RestoreOptions, log: Logger): Promise<string[]> {
   const shared = await openShared(settings, log, POOL_SIZE);
   try {
@@ -52,7 +52,7 @@ async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, wi
     const asked = await Promise.all(present.map((depot) => askDepot(depot.nodeId, nodes.of(depot), wanted)));
     const workflows = await listOpenWorkflows(client);
     const paused = await beginRestore(pool, Math.max(0, ...asked.map((it) => it.generation)), new Date());
-    // A depot refuses to drop what is in use, and no row is left that could release these.
+    // A depot refuses to delete pinned artifacts, and the database has no rows left that could unpin these.
     for (const { node, unknown } of asked) if (unknown.length > 0) await node.adopt(wanted.epoch, unknown);
     for (const id of workflows) await terminate(client, id);
     return [
@@ -69,7 +69,7 @@ async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, wi
 async function askDepot(name: string, node: DepotClient, wanted: WantedSet): Promise<Asked> {
   const config = await node.config().catch((error: unknown) => {
     if (!isFailure(error)) throw error;
-    if (error.code === "not_found") return undefined; // empty disks take any generation
+    if (error.code === "not_found") return undefined; // an empty depot accepts any generation
     throw refused(`${name}: ${error.message}; repair the depot, or skip it with --without-depot ${name}`);
   });
   if (config === undefined) return { node, generation: 0, unknown: [] };
@@ -81,7 +81,10 @@ async function askDepot(name: string, node: DepotClient, wanted: WantedSet): Pro
   return { node, generation: config.generation, unknown: config.artifacts.filter((sha256) => !known.has(sha256)) };
 }
 
-/** Ours only: the namespace may be shared. They remember rollouts and commits that the rows do not have. */
+/**
+ * Lists only Myriarch's workflows, because the namespace may be shared. Their state includes rollouts and commits that
+ * the restored database lacks.
+ */
 async function listOpenWorkflows(client: Client): Promise<string[]> {
   const query = `ExecutionStatus = 'Running' and TaskQueue = '${QUEUES.control}'`;
   const ids: string[] = [];
@@ -98,7 +101,7 @@ async function terminate(client: Client, id: string): Promise<void> {
   try {
     await client.workflow.getHandle(id).terminate("the database was restored");
   } catch (error) {
-    // a child has ended with its parent
+    // A child workflow may already have ended with its parent.
     if (!(error instanceof WorkflowNotFoundError)) throw error;
   }
 }

@@ -1,4 +1,4 @@
-/** The API process: REST, page, webhook, OpAMP, downloads. Keeps nothing that `kill -9` could lose. */
+/** The API process: REST, web UI, webhook, OpAMP and downloads. Keeps nothing that `kill -9` could lose. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Logger } from "pino";
@@ -31,7 +31,7 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const POOL_SIZE = 20;
 const now = (): Date => new Date();
 
-/** Serves until the process is told to end. Prints one ready line on stdout when it listens. */
+/** Serves until the process shuts down. Prints one ready line on stdout when it listens. */
 export async function runApi(settings: ServerSettings, log: Logger): Promise<void> {
   const { onEnd, signal: ending } = endsGracefully(log);
   const shared = await openShared(settings, log, POOL_SIZE);

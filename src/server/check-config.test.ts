@@ -30,7 +30,7 @@ const run = async (text: string | Buffer | undefined) => {
 };
 
 describe("check-config", () => {
-  it("prints a valid file with its defaults and without its secrets, warnings apart", async () => {
+  it("prints a valid file with its defaults and without its secrets, and prints warnings to stderr", async () => {
     const { code, out, err } = await run(GOOD);
     expect(code).toBe(0);
     expect(out).toContain("minCopies: 3");
@@ -46,7 +46,7 @@ describe("check-config", () => {
   });
   it("reads UTF-16 with CR line ends", async () =>
     expect(await run(Buffer.from(`\uFEFF${GOOD.replaceAll("\n", "\r")}`, "utf16le"))).toEqual(await run(GOOD)));
-  it("reports a no-break space once, at its place", async () => {
+  it("reports a no-break space once, with its line and column", async () => {
     const { code, err } = await run(GOOD.replace("secrets: ", "secrets:\u00a0"));
     expect([code, err]).toEqual([1, expect.stringMatching(/^\S+:3:9: error: .*no-break.*\n$/)]);
   });

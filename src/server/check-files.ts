@@ -34,7 +34,7 @@ export async function checkNamedFiles(settings: ServerSettings): Promise<FileIss
   return issues;
 }
 
-/** Found by their shape, so that a new secret is checked too. */
+/** Finds file secrets in the settings by their shape, so that a newly added secret is checked too. */
 function secretFilesIn(value: unknown, path: string[]): [path: string, file: string][] {
   if (typeof value !== "object" || value === null) return [];
   if ("kind" in value && value.kind === "file" && "path" in value) return [[path.join("."), String(value.path)]];
@@ -70,7 +70,7 @@ function valuesOf(text: string): readonly string[] | undefined {
   }
 }
 
-/** ssh reads these files itself. */
+/** ssh reads its files directly, so Myriarch cannot convert their encoding. */
 const checkForSsh = (bytes: Buffer): Verdict =>
   encodingOf(bytes) === "utf-8" && bytes[0] !== 0xef
     ? undefined

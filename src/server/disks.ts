@@ -31,7 +31,7 @@ export async function measureDisks(paths: readonly (string | undefined)[]): Prom
 const nearestExisting = async (path: string): Promise<string> =>
   (await stat(path).catch(absent)) !== undefined || dirname(path) === path ? path : nearestExisting(dirname(path));
 
-/** An API process of its own needs none. */
+/** The folders that the role writes to. The API role has none. */
 export const workFolders = (settings: ServerSettings, role: Role | undefined): string[] =>
   role === "api" ? [] : [settings.artifacts.stagingDir, cloneDirOf(settings)];
 
@@ -41,13 +41,13 @@ export async function databaseFolder(db: Pick<Db, "query">): Promise<string | un
   return folder === undefined ? undefined : realpath(folder).catch(absent);
 }
 
-/** Undefined unless standard output is a file. */
+/** The file that standard output is redirected to, if any. */
 async function logFile(): Promise<string | undefined> {
   const isFile = (await stat("/proc/self/fd/1").catch(absent))?.isFile() === true;
   return isFile ? realpath("/proc/self/fd/1").catch(absent) : undefined;
 }
 
-/** The returned function stops it. */
+/** Checks the free disk space every minute, until the returned function is called. */
 export function watchDisks(settings: ServerSettings, role: Role, pool: Pool, log: Logger): () => Promise<void> {
   const check = async (): Promise<void> => {
     // A full disk may have stopped the database, and the log must still name the cause.

@@ -16,7 +16,7 @@ type Draining = Pick<Shared, "pool" | "listener" | "client"> & {
   log: Pick<Logger, "info" | "warn">;
 };
 
-/** Depots announce what they took; this only catches what was missed. */
+/** The poll interval. New copies also trigger a notification, so polling only covers a missed one. */
 const LOOK_MS = 5_000;
 
 /** Resolves when the depots have the staged archives or after `drainTimeoutMs`, and logs which. Never rejects. */

@@ -1,4 +1,4 @@
-/** The GitOps repository, as the settings describe it. */
+/** Creates the clients for the GitOps repository from the settings. */
 import { dirname, join } from "node:path";
 import type { ServerSettings } from "../domain/config/server-config.ts";
 import { failure } from "../domain/errors.ts";
@@ -10,7 +10,9 @@ import { secretOf } from "./secrets.ts";
 export const cloneDirOf = ({ gitops, artifacts }: ServerSettings): string =>
   gitops.cloneDir ?? join(dirname(artifacts.stagingDir), "clone");
 
-/** No sync starts without a repository. One that still runs reports that `gitops.url` was removed. */
+/**
+ * No sync starts without a repository, but one may still be running after `gitops.url` was removed. It gets this error.
+ */
 const refuse = (): Promise<never> => Promise.reject(failure("sync_failed", { message: "gitops.url is not set" }));
 const NO_REMOTE: GitRemote = { fetchHead: refuse, readRevision: refuse, readHistory: refuse, readTree: refuse };
 

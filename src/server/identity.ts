@@ -1,4 +1,4 @@
-/** Sign-in with OpenID Connect, as the settings describe it. */
+/** Sets up OpenID Connect sign-in from the settings. */
 import type { ApiDeps } from "../api/app.ts";
 import { createIdentityProvider } from "../api/auth/identity-provider.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
@@ -6,7 +6,7 @@ import { secretOf } from "./secrets.ts";
 
 const now = (): Date => new Date();
 
-/** The identity provider, when one is configured. It is not asked before somebody signs in. */
+/** The identity provider, when one is configured. It is not contacted until a user signs in. */
 export async function identityOf({ auth, mode, server }: ServerSettings): Promise<ApiDeps["identity"]> {
   const { oidc } = auth;
   if (oidc === undefined) return undefined;

@@ -10,7 +10,10 @@ import { repeat } from "./repeat.ts";
 
 const EVERY_MS = 2_000;
 const START_TIMEOUT_MS = 5_000;
-/** Checks render hosts on the thread that also runs rollouts, so they get at most a tenth of its time. */
+/**
+ * After checking a commit, wait this many times as long as the check took. A check renders host configurations on the
+ * thread that also runs rollouts, and may use at most a tenth of its time.
+ */
 const REST_FACTOR = 9;
 
 /** The returned function stops the loops. */

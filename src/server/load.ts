@@ -36,7 +36,7 @@ export type Shared = {
 
 const REACHABLE_MS = 1_000;
 
-/** Opens what both roles share; the schema is up to date afterwards. */
+/** Opens the connections and keys that both roles need, and migrates the database schema. */
 export async function openShared(settings: ServerSettings, log: Logger, poolSize: number): Promise<Shared> {
   const url = await secretOf(settings.database.url);
   const onError = (error: Error): void => log.warn({ err: error }, "database connection lost");
@@ -44,7 +44,7 @@ export async function openShared(settings: ServerSettings, log: Logger, poolSize
   const pool = openPool(url, onError, poolSize);
   await migrate(pool);
   const listener = await createListener({ url, channels: Object.values(CHANNELS), onError });
-  const temporal = await import("@temporalio/client"); // the supervising process loads this file for the settings only
+  const temporal = await import("@temporalio/client"); // lazy, because the parent process needs only the settings
   // Connect lazily, so that the server starts in a degraded state if Temporal is down.
   const connection = temporal.Connection.lazy(await readTemporalAccess(settings.temporal));
   return {

@@ -24,7 +24,7 @@ test("ten MiB at one MiB a second take ten seconds and arrive unchanged", async 
   expect(clock.ms / 1_000).toBeCloseTo(10, 0);
 });
 
-test("a body that is given up unread closes its file", async () => {
+test("destroying an unread body closes its file", async () => {
   const source = new PassThrough();
   await once((await paced(source)).body.destroy(), "close");
   expect(source.destroyed).toBe(true);

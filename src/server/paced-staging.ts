@@ -1,4 +1,6 @@
-/** `depots.bandwidth`: what a worker sends to depots is read from staging, so the limit is applied there. */
+/**
+ * Applies `depots.bandwidth` to reads from the staging folder, the source of everything that a worker sends to depots.
+ */
 import { Readable } from "node:stream";
 import type { Staging } from "../activities/artifact/artifact-staging.ts";
 import { UNLIMITED, type Bandwidth } from "../depot/transfer/rate-limit.ts";

@@ -1,4 +1,4 @@
-/** Routes of the parts that check their own credentials, or reach depots and Temporal. */
+/** Creates the API routes that check their own credentials, or that need depots or Temporal. */
 import type { Logger } from "pino";
 import type { ApiDeps } from "../api/app.ts";
 import { createStaging } from "../activities/artifact/artifact-staging.ts";

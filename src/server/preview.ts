@@ -43,12 +43,12 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     const verdict = await judge.validate(files, limits, { secrets: executors.secrets, providers, ownBuilds });
     const base = (await readGitopsState(pool)).appliedCommit;
     const admitted = await applyTeams(pool, ownership, { verdict, files, limits, base, visible });
-    // A plan of the applied commit shows what today's rules make of the next one.
+    // The applied commit skips `keepStored`, so that its plan shows how the current rules would treat the next commit.
     return { commit, ...(commit === null || commit === base ? admitted : await keepStored(pool, commit, admitted)) };
   };
   return {
     validateFiles: async (files, visible) => {
-      // Every file would seem to be outside the teams' folders.
+      // Reject files uploaded from the repository root, because all would seem to be outside the teams' folders.
       if (ownership !== undefined && gitops.path !== "" && isRepositoryRoot(ownership, gitops.path, files))
         throw failure("invalid_request", {
           message: `the server reads only the folder ${gitops.path}; pass --path ${gitops.path}`,
@@ -56,7 +56,8 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
       return validateFiles(files, null, visible);
     },
     validateRevision: async (revision, visible) => {
-      // An applied revision is read from the database, so it works while the remote is unreachable. A stored one lacks withheld changes.
+      // An applied revision is read from the database, so it works while the remote is unreachable. With teams it is
+      // fetched instead, because the stored copy lacks withheld changes.
       const known =
         ownership === undefined && revision !== undefined && COMMIT.test(revision)
           ? await readCommit(pool, revision)

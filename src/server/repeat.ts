@@ -1,4 +1,7 @@
-/** Runs `work` now, and again `everyMs` after each end. The returned function stops that and awaits the last run. */
+/**
+ * Runs `work` now, and again `everyMs` after each run ends. The returned function stops the loop and awaits the current
+ * run.
+ */
 export function repeat(
   everyMs: number,
   work: (signal: AbortSignal) => Promise<unknown>,

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { currentOf } from "../domain/config/rotation.ts";
 import { followDepotTokens, followKeys } from "./secrets.ts";
 
-it("decodes a UTF-16 token, but takes the same file as a key the way 0.1.0 did", async () => {
+it("decodes a UTF-16 token file, but reads a UTF-16 key file as UTF-8, as 0.1.0 did", async () => {
   const folder = await mkdtemp(join(tmpdir(), "secrets-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   const [file, log] = [{ kind: "file", path: join(folder, "secret") } as const, pino({ level: "silent" })];

@@ -1,4 +1,4 @@
-/** Reads the server's secrets, and follows those that can be rotated without a restart. */
+/** Reads the server's secrets, and periodically rereads the ones that can be rotated without a restart. */
 import { readFile } from "node:fs/promises";
 import type { Logger } from "pino";
 import type { DepotTokens } from "../depot/client.ts";
@@ -15,7 +15,7 @@ import type { ServerSettings } from "../domain/config/server-config.ts";
 import { decodeKey } from "../domain/text/secret-text.ts";
 import { readSecretText } from "../files/read.ts";
 
-/** The secret's present text. Fails with `config_invalid`. */
+/** Reads the secret's current value. Fails with `config_invalid`. */
 export const secretOf = (secret: Secret): Promise<string> =>
   readSecret(secret, { env: process.env, readFile: readSecretText });
 
@@ -38,7 +38,10 @@ async function follow(secret: Secret, read: ReadValues, log: Logger): Promise<()
   return values;
 }
 
-/** `secrets.keyFile`, then `secrets.previousKeyFile`. Returns the same array until the keys change. */
+/**
+ * The keys of `secrets.keyFile`, followed by that of `secrets.previousKeyFile`. The getter returns the same array until
+ * the keys change.
+ */
 export async function followKeys({ key, previousKey }: ServerSettings["secrets"], log: Logger): Promise<Keys> {
   const values = await follow(key, readKeys, log);
   const previous = previousKey === undefined ? [] : [await keyOf(previousKey)];

@@ -59,7 +59,10 @@ export async function startSingletons(client: Client, settings: Settings, hasGit
   }
 }
 
-/** Release 0.3.0 let workers wait for these workflows, which sleep for up to 15 minutes if such a worker was killed. */
+/**
+ * Wakes workflows that were parked by release 0.3.0, in which a worker waited on their behalf. If that worker was
+ * killed, they would sleep for up to 15 minutes.
+ */
 export async function wakeParkedWorkflows({ pool, client }: { pool: Pool; client: Client }): Promise<void> {
   for (const workflowId of await readParkedWorkflows(pool)) {
     await client.workflow.getHandle(workflowId).signal(waitEnded, {});

@@ -4,7 +4,10 @@ import { expect, onTestFinished, test } from "vitest";
 
 const SUPERVISE = new URL("./supervise.ts", import.meta.url).href;
 
-/** Starts a role that runs `code` after it said "loaded", closes its channel as a dead parent does, and tells how it ended. */
+/**
+ * Starts a role that prints "loaded" and runs `code`, then closes its IPC channel as a dead parent would. Returns its
+ * exit code and signal.
+ */
 async function orphan(code: string): Promise<unknown[]> {
   const program = `
     import { endsGracefully } from "${SUPERVISE}";
@@ -22,10 +25,10 @@ async function orphan(code: string): Promise<unknown[]> {
   return exit;
 }
 
-test("a role whose parent has died ends although its shutdown hangs", async () => {
+test("a role whose parent has died exits even if its shutdown hangs", async () => {
   expect(await orphan("endsGracefully(log, 100).onEnd(() => new Promise(() => {}));")).toEqual([null, "SIGKILL"]);
 });
 
-test("a role whose parent died before it listened for that ends", async () => {
+test("a role exits if its parent died before the shutdown handlers were installed", async () => {
   expect(await orphan('process.once("disconnect", () => setImmediate(() => endsGracefully(log)));')).toEqual([0, null]);
 });

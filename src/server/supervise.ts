@@ -23,13 +23,13 @@ type Options = {
   program: string;
   args: readonly string[];
   log: Logger;
-  /** How long the worker may wait for the replication of what it has staged, before it ends. */
+  /** How long the worker may wait at shutdown for its staged archives to be replicated. */
   drainTimeoutMs: number;
 };
 
 /**
- * Resolves with the exit code once every role has ended after SIGTERM, SIGINT or a configuration error. The worker ends
- * first: while it waits for replication the API shows that it does, and serves what is staged. A second signal ends all.
+ * Resolves with the exit code once every role has ended after SIGTERM, SIGINT or a configuration error. The worker
+ * stops first, so that the API can report its drain and serve staged archives meanwhile. A second signal kills both.
  */
 export async function supervise({ program, args, log, drainTimeoutMs }: Options): Promise<number> {
   const children = new Map<Role, ChildProcess>();
@@ -59,7 +59,7 @@ export async function supervise({ program, args, log, drainTimeoutMs }: Options)
       const startedAt = performance.now();
       const child = spawn(process.execPath, [program, ...args, "--roles", role], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
-        // Ctrl-C on a terminal reaches the whole group: it would be a second signal beside ours
+        // In our process group, the child would get Ctrl-C as well as our signal, and exit at once.
         detached: true,
       });
       children.set(role, child);
@@ -99,9 +99,9 @@ export type Ending = {
 };
 
 /**
- * How a role ends: SIGTERM, SIGINT and the death of the parent all close what was opened so far, once. Call it before
- * anything is awaited: a parent that dies while we start must not leave us behind. A second signal ends at once.
- * Without a parent the role has `orphanMs` to end, since nobody else would kill a shutdown that hangs.
+ * Sets up a role's shutdown: SIGTERM, SIGINT or the parent's death runs the registered cleanups once, and a second
+ * signal exits immediately. Call it before the first `await`, so that a parent that dies during startup leaves no
+ * orphan. An orphan kills itself after `orphanMs`, because no other process would end a shutdown that hangs.
  */
 export function endsGracefully(log: Logger, orphanMs = STOP_MS): Ending {
   const ending = new AbortController();

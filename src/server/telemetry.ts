@@ -1,4 +1,4 @@
-/** Starts what the section `telemetry` asks for, and nothing else. */
+/** Starts the tracing and worker metrics that the `telemetry` section enables. */
 import type { Logger } from "pino";
 import { serveMetrics } from "../api/observe/metrics.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
@@ -28,7 +28,7 @@ export async function startTracing(
 
 /** Installs Temporal's runtime with our log, and serves its metrics if `telemetry.workerMetricsListen` is set. */
 export async function startRuntime({ telemetry }: ServerSettings, { log, onEnd }: Process): Promise<void> {
-  const { MetricsBuffer, Runtime } = await import("@temporalio/worker"); // the API loads this file too
+  const { MetricsBuffer, Runtime } = await import("@temporalio/worker"); // lazy, because the API does not need it
   const listen = telemetry.workerMetricsListen;
   const buffer = new MetricsBuffer({ useSecondsForDurations: true, maxBufferSize: 100_000 });
   Runtime.install({

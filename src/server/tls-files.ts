@@ -1,4 +1,4 @@
-/** The certificate files that the configuration names. Whatever is wrong with one fails with `config_invalid`. */
+/** Reads the certificate files that the configuration names. Any problem with one throws `config_invalid`. */
 import type { Server } from "node:net";
 import type { Logger } from "pino";
 import type { TLSConfig } from "@temporalio/client";
@@ -19,7 +19,10 @@ export async function readListenerTls(tls: ServerSettings["server"]["tls"]): Pro
   return { ...pair, clientCa: await readAuthority("server.tls.clientCaFile", tls.clientCaFile) };
 }
 
-/** Also updates `served`, whose chain names the CA for new hosts. */
+/**
+ * Reloads the listener's certificate when its files change. Also updates `served`, from whose chain new hosts get their
+ * CA.
+ */
 export function followListenerTls(
   server: Server,
   tls: ServerSettings["server"]["tls"],

@@ -1,4 +1,4 @@
-/** Keeps the API's heartbeat, and after an outage compares agents and depots with the database (docs/adr/0019). */
+/** Writes the API's heartbeat, and after an outage compares agents and depots with the database (docs/adr/0019). */
 import type { Logger } from "pino";
 import { within } from "../api/http/timeout.ts";
 import type { OpampServer } from "../api/opamp/server.ts";
@@ -54,7 +54,7 @@ async function compareDepots(deps: Deps): Promise<void> {
       const client = createDepotClient(depot, { tokens: deps.depotTokens });
       // Replication compares an unreachable depot when it returns.
       const config = await within(DEPOT_MS, client.config()).catch(() => undefined);
-      void client.close(); // It would wait for a request that hangs.
+      void client.close(); // Not awaited, because it would wait for a request that hangs.
       return config && compareDepot(deps.pool, depot.nodeId, config, new Date());
     }),
   );

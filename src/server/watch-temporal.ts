@@ -21,7 +21,10 @@ export type Namespace = {
   refresh: () => Promise<string[]>;
 };
 
-/** Throws only while the namespace cannot be used at all. For what the account may not set, it logs the commands. */
+/**
+ * Throws only while the namespace cannot be used at all. If the account may not change a setting, logs the commands for
+ * an administrator to run.
+ */
 export async function prepareNamespace(
   { client }: Pick<Deps, "client">,
   { namespace, retentionMs }: Pick<ServerSettings["temporal"], "namespace" | "retentionMs">,

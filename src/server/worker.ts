@@ -27,22 +27,30 @@ import { watchDisks } from "./disks.ts";
 
 const POOL_SIZE = 20;
 const RETRY_MS = 1_000;
-/** About 400 KB each, and two for each running rollout. Others are replayed for every step. */
+/**
+ * A cached workflow takes about 400 KB, and a running rollout has two. An uncached workflow is replayed for every step.
+ */
 const CACHED_WORKFLOWS = 1_000;
 const IO_SLOTS = 4;
-/** Each running wave takes one, and mostly waits. With too few, the planner and new rollouts would wait for other waves to end. */
+/**
+ * Each running wave occupies one slot, and mostly waits. With too few, the planner and new rollouts would wait for
+ * other waves to end.
+ */
 const OBSERVE_SLOTS = 5_000;
 const CONTROL_SLOTS = 40;
 const NOTIFY_SLOTS = 10;
-/** Each follows one job, and mostly waits. */
+/** Each slot follows one executor job, and mostly waits. */
 const EXECUTOR_SLOTS = 100;
 const SHUTDOWN_MS = 10_000;
-/** Activities of the observe queue wait rather than work, so they would sit out any grace time. The next worker resumes them. */
+/**
+ * Short, because activities of the observe queue only wait and would use up any grace period. The next worker resumes
+ * them.
+ */
 const OBSERVE_SHUTDOWN_MS = 500;
-/** After this an activity that does not hear is left to another worker. */
+/** After this long, shutdown abandons activities that ignore cancellation. Another worker retries them. */
 const FORCE_MS = 20_000;
 
-/** Works until the process is told to end. Temporal away at the start or later: it waits and tries again. */
+/** Runs until the process shuts down. While Temporal is unreachable, at startup or later, it keeps retrying. */
 export async function runWorker(settings: ServerSettings, log: Logger): Promise<void> {
   const { onEnd, signal } = endsGracefully(log);
   await startRuntime(settings, { log, onEnd });
@@ -72,7 +80,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
   onEnd(keepWakingWaves({ ...shared, log, now: () => new Date(), minCopies: settings.artifacts.minCopies }));
   await joinStaging(settings, shared);
   onEnd(async (cause) => {
-    // staging is durable, and whoever started us starts a new one that goes on
+    // No drain is needed: the staging folder is durable, and the restarted worker resumes replication.
     if (cause === "parent gone") return;
     shutDown([io]); // no new archives are staged; replication continues
     await drainStaging({ ...shared, holder: hostname(), settings: settings.artifacts, log });
@@ -89,7 +97,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
   await running;
 }
 
-/** From now on the API of this host takes uploads into the same folder. */
+/** Registers this worker's staging folder, so that the API on this machine can accept uploads into it. */
 async function joinStaging({ artifacts }: ServerSettings, { pool, listener }: Shared): Promise<void> {
   const staging = await claimStagingId(artifacts.stagingDir);
   await noteWorker(pool, { id: listener.id, holder: hostname(), staging });
@@ -112,7 +120,7 @@ async function createWorkers(
     namespace: settings.temporal.namespace,
     shutdownGraceTime: SHUTDOWN_MS,
     shutdownForceTime: FORCE_MS,
-    // An activity hears of its cancellation with a heartbeat: let them through often.
+    // An activity learns of its cancellation through a heartbeat, so throttle heartbeats only briefly.
     maxHeartbeatThrottleInterval: "2s",
     interceptors: { activity: [observeActivities(record)] },
   };

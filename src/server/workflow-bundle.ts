@@ -10,7 +10,7 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** Everything that the dependency rules let a workflow import. */
 const SOURCES = ["src/workflows", "src/temporal", "src/domain"];
 
-/** Changes how workflows behave, so every bundle needs it. */
+/** This interceptor changes how workflows behave, so every bundle needs it. */
 export const SIGNAL_GUARD = join(ROOT, "src/workflows/signal-guard.ts");
 
 /** What goes into the bundle. */
@@ -24,7 +24,7 @@ export const BUILT_BUNDLE = "workflow-bundle.js";
 
 type Log = { info(fields: object, message: string): void; warn(fields: object, message: string): void };
 
-/** The package's own bundle. In a clone, that of its sources: from the folder `build`, or made now and kept there. */
+/** An installed package uses its prebuilt bundle. A clone builds one from its sources, and caches it in `build`. */
 export async function workflowBundle(log: Log): Promise<{ codePath: string } | WorkflowBundleWithSourceMap> {
   if (!import.meta.url.endsWith(".ts")) return { codePath: join(ROOT, "lib", BUILT_BUNDLE) };
   const codePath = join(ROOT, "build", `workflows-${await sourcesHash()}.js`);

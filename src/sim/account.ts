@@ -12,7 +12,7 @@ export type HostAccount = {
     connected: boolean;
     healthy: boolean;
     version: string;
-    /** The one that was received last. */
+    /** The most recently received configuration, or null if there was none. */
     config: { hash: string; status: ConfigState; error: string } | null;
   };
   updater: {

@@ -1,4 +1,7 @@
-/** What a simulated host does and how long it takes: pure decisions of seed, host and occasion. */
+/**
+ * Decides what a simulated host does and how long it takes. Results depend only on the seed, the host and the
+ * arguments.
+ */
 import type { FailureClass, Step } from "../domain/brand.ts";
 import { draw } from "./draw.ts";
 import { faultFor } from "./fault.ts";
@@ -49,7 +52,7 @@ const CRASH_EVERY_MS = 4_000;
 const FLAP_EVERY_MS = 10_000;
 const FLAP_FOR_MS = 1_000;
 
-/** How a collector of this version fares on the host. */
+/** Whether a collector of this version is healthy on the host, or how it fails. */
 export function decideLife(host: HostProfile, version: string): Life {
   const fault = faultFor(host.faults, ["unhealthy", "crash_loop", "flapping"], { version });
   if (fault === undefined) return { kind: "healthy" };
@@ -61,14 +64,14 @@ export function decideLife(host: HostProfile, version: string): Life {
 
 export const neverConnects = (host: HostProfile): boolean => faultFor(host.faults, ["offline"]) !== undefined;
 
-/** `n`: the attempt. */
+/** The duration of `step` in attempt number `n`. */
 export const stepMs = (host: HostProfile, n: number, step: Step): number =>
   sample(host.timing.steps[step] ?? host.timing.step, draw(host.seed, host.name, "step", n, step));
 
-/** `n` counts the collector's starts. */
+/** The duration of the collector's start number `n`. */
 export const startMs = (host: HostProfile, n: number): number =>
   sample(host.timing.start ?? host.timing.step, draw(host.seed, host.name, "start", n));
 
-/** How long message `n` of the server is under way to the host. */
+/** The network latency of the server's message number `n` to the host. */
 export const latencyMs = (host: HostProfile, n: number): number =>
   sample(host.timing.latency, draw(host.seed, host.name, "latency", n));

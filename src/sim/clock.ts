@@ -1,4 +1,4 @@
-/** The time as simulated processes tell it. */
+/** Timestamps for simulated processes, in nanoseconds. */
 
 export const nowNanos = (): bigint => BigInt(Date.now()) * 1_000_000n;
 

@@ -7,10 +7,10 @@ import type { ComponentDetails, ComponentHealth, ConfigMap } from "../protocol/m
 
 /** What a collector runs before it has a configuration from the server. */
 const BUILT_IN_PIPELINES = ["traces"];
-/** Many hosts get the same bytes: they are read once. */
+/** Caches the pipelines of each configuration, because many hosts get the same one. */
 const read = new WeakMap<ConfigMap, string[]>();
 
-/** Throws if the configuration is no YAML. */
+/** Throws if the configuration is not valid YAML. */
 export function pipelinesIn(config: ConfigMap): string[] {
   const known = read.get(config);
   if (known !== undefined) return known;
@@ -48,7 +48,7 @@ export function collectorHealth(
 type Components = NonNullable<AgentState["availableComponents"]>;
 const leaf = (): ComponentDetails => ({ metadata: new Map(), subComponentMap: new Map() });
 
-/** `full`: the map with its hash; else the hash alone, until the server asks. */
+/** Without `full`, returns only the hash. An agent sends the full map only when the server requests it. */
 export function availableComponents(names: readonly string[], full: boolean): Components {
   const digest = hash("sha256", names.toSorted().join(";"), "buffer");
   if (!full) return { components: new Map(), hash: digest };

@@ -74,7 +74,7 @@ const SAID_BY_SCENARIO = [
 
 /** Returns the names of the flags that the command line gave. */
 function checkFlags(command: Command, flags: Flags): Set<string> {
-  // Not by `requiredOption`, which would ask subcommands for it too.
+  // `requiredOption` is not used, because it would also apply to subcommands.
   if (flags.server === undefined) command.error("error: required option '--server <url>' not specified");
   if (flags.tokenFile === undefined) command.error("error: required option '--token-file <file>' not specified");
   const given = new Set(Object.keys(flags).filter((key) => command.getOptionValueSource(key) === "cli"));
@@ -168,7 +168,7 @@ type FlagScenario = Pick<
 };
 const fixed = (ms: number): Spread => ({ kind: "fixed", ms });
 
-/** The scenario of a command line without one: a single group. */
+/** Builds a single-group scenario from the flags, for a run without `--scenario`. */
 export const scenarioOfFlags = (it: FlagScenario): Scenario => ({
   seed: it.seed,
   hosts: undefined,

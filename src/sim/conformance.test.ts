@@ -20,11 +20,11 @@ let http: Server;
 let sockets: WebSocketServer;
 let endpoint: string;
 let simulation: Simulation | undefined;
-/** By who speaks. */
+/** The messages that the server received, by sender. */
 let heard: { collector: AgentToServer[]; updater: AgentToServer[] };
-/** What the next messages of each are answered with. */
+/** The queued responses for each agent's next messages. */
 let answers: { collector: Partial<ServerToAgent>[]; updater: Partial<ServerToAgent>[] };
-/** Statuses that the next polls are answered with. */
+/** The HTTP status codes with which the next polls are refused. */
 let refusals: number[];
 let polls: string[];
 
@@ -118,7 +118,7 @@ describe.each(["websocket", "http"] as const)("a collector over %s", (transport)
     expect(renamed.sequenceNum).toBe(BigInt(heard.collector.indexOf(renamed)));
     expect(renamed.agentDescription).toBeDefined();
     expect(it.account()[0]?.collector.uid).toBe(UID);
-    // Its updater names the collector by its new name.
+    // The updater reports the collector's new UID.
     const attribute = "dev.myriarch.collector.instance_uid";
     await eventually("the link", () =>
       heard.updater.some(({ agentDescription: its }) => its?.nonIdentifyingAttributes.get(attribute) === UID),
@@ -184,7 +184,7 @@ describe.each(["websocket", "http"] as const)("a collector over %s", (transport)
     );
   });
 
-  it("says goodbye", async () => {
+  it("sends agent_disconnect when it stops, and so does its updater", async () => {
     const it = await start(transport);
     await eventually("heartbeats", () => heard.collector.some(isHeartbeat));
     await it.stop();
@@ -195,7 +195,7 @@ describe.each(["websocket", "http"] as const)("a collector over %s", (transport)
 });
 
 describe("a collector that polls", () => {
-  it.each([429, 503])("repeats the same message after %d", async (status) => {
+  it.each([429, 503])("resends the same message after HTTP %d", async (status) => {
     refusals = [status, status];
     await start("http");
     await eventually("an answer", () => heard.collector.length > 0);
@@ -203,7 +203,7 @@ describe("a collector that polls", () => {
     expect(heard.collector[0]?.sequenceNum).toBe(0n);
   });
 
-  it("loses a message that is refused otherwise: the gap shows it", async () => {
+  it("drops a message after HTTP 500, which leaves a gap in the sequence", async () => {
     await start("http");
     await eventually("heartbeats", () => heard.collector.some(isHeartbeat));
     const last = Number(heard.collector.at(-1)?.sequenceNum);
@@ -213,7 +213,7 @@ describe("a collector that polls", () => {
     );
   });
 
-  it("asks as often as the server says", async () => {
+  it("uses the polling interval that the server sets", async () => {
     answers.collector.push({
       connectionSettings: { hash: Buffer.of(1), opamp: { destinationEndpoint: "", heartbeatIntervalSeconds: 3_600n } },
     });
@@ -258,7 +258,7 @@ describe("an updater", () => {
   const installed = (hash: string) =>
     statuses().filter((it) => it.hash === hash && it.status === PACKAGE_STATUS.installed).length;
 
-  it("confirms a set that it has, without a new attempt", async () => {
+  it("confirms an offer that is already installed, without a new attempt", async () => {
     const it = await start("websocket");
     answers.updater.push(offer(1, 1, "v0.161.0"));
     await eventually("the update", () => installed("01") > 0);

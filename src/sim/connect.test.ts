@@ -11,7 +11,10 @@ it.each([
     "linux",
     ["10.0.0.1", "10.0.0.2", "10.0.0.1", "10.0.0.2"],
   ],
-] as const)("towards %s with %j on %s, hosts connect from %j", (endpoint, given, platform, from) => {
-  const of = localAddresses(endpoint, given, platform);
-  expect([0, 1, 2_500, 49_999].map(of)).toEqual(from);
-});
+] as const)(
+  "for the server %s, with the local addresses %j on %s, hosts connect from %j",
+  (endpoint, given, platform, from) => {
+    const of = localAddresses(endpoint, given, platform);
+    expect([0, 1, 2_500, 49_999].map(of)).toEqual(from);
+  },
+);

@@ -1,4 +1,4 @@
-/** The connection of one simulated agent: counted, and by its host's transport. */
+/** Connects a simulated agent over its host's transport, and counts its messages. */
 import {
   createAgentClient,
   type AgentClientOptions,
@@ -32,7 +32,7 @@ function optionsOf(context: SimContext, host: HostProfile, agent: Agent): AgentC
     heartbeatIntervalMs: heartbeatMs,
     log,
     state: () => {
-      traffic.sent += 1; // asked once for each message
+      traffic.sent += 1; // `state` is called once for each message
       return agent.state();
     },
     onMessage: (message) => {

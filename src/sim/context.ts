@@ -9,25 +9,25 @@ export type SimContext = {
   endpoint: string;
   headersOf: (group: string) => Record<string, string>;
   tls: { ca?: Buffer };
-  /** Which address of this machine a host connects from; undefined: the usual one. */
+  /** The source address that a host connects from. Undefined lets the system choose. */
   localAddressOf: (host: number) => string | undefined;
-  /** For agents that poll. */
+  /** The HTTP client for agents that poll. */
   http: Dispatcher;
   /** Where simulated updaters may download from. */
   allowedUrlPrefixes: readonly string[];
   heartbeatMs: number;
   failedRetryBackoffMs: number;
   memory: Memory;
-  /** Messages since the start. */
+  /** The number of OpAMP messages since the simulator started. */
   traffic: { sent: number; received: number };
   log: AgentLog;
   /** Records a host event. */
   journal: (host: string, event: HostEvent) => void;
   /** Aborted when the simulator ends. */
   signal: AbortSignal;
-  /** Fetches and hashes; bytes are dropped. */
+  /** Downloads and hashes an archive without storing it. */
   download: Download;
 };
 
-/** SHA-256 in hexadecimal. `headers` is asked at each try, so that a fresh token counts. */
+/** Returns the SHA-256 in hexadecimal. `headers` is called for each try, so that a refreshed token is used. */
 export type Download = (url: string, headers: () => Record<string, string>, signal: AbortSignal) => Promise<string>;

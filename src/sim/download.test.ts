@@ -29,14 +29,14 @@ test.each([
   ["a connection that is cut in the middle", (n: number) => (n === 1 ? "cut" : 200) as "cut" | number],
   ["a server that is just starting", (n: number) => (n < 3 ? 502 : 200)],
   ["a server that is busy", (n: number) => (n === 1 ? 503 : 200)],
-])("%s is tried again and ends in the right bytes", async (_, answer) => {
+])("after %s, the download is retried and returns the right hash", async (_, answer) => {
   const url = await serve(answer);
   const download = createDownload(2, () => 0);
   expect(await download(url, () => ({}), new AbortController().signal)).toBe(SHA256);
   await download.close();
 });
 
-test("a refusal is final", async () => {
+test("a download that gets HTTP 403 fails without a retry", async () => {
   const url = await serve(() => 403);
   const download = createDownload(2, () => 0);
   await expect(download(url, () => ({}), new AbortController().signal)).rejects.toThrow("403");

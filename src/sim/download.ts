@@ -1,4 +1,7 @@
-/** A real download whose bytes are hashed and dropped. Tries again when the server is busy or gone, a bounded number of times. */
+/**
+ * Downloads and hashes an archive without storing it. Retries a limited number of times if the server is busy or
+ * unreachable.
+ */
 import { createHash } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
 import { Agent, request, type Dispatcher } from "undici";
@@ -11,7 +14,7 @@ import type { Download } from "./context.ts";
 const TRIES = 200;
 const BUSY_MS = 1_000;
 
-/** `atOnce`: downloads of the whole simulator at the same time. `ca`: the authority of the server, if private. */
+/** `atOnce` limits the concurrent downloads of the entire simulator. `ca` is the server's CA, if it is private. */
 export function createDownload(
   atOnce: number,
   chance: () => number,

@@ -13,7 +13,7 @@ const digestOf = (seed: number, question: Question): Buffer =>
 export const draw = (seed: number, ...question: Question): number =>
   digestOf(seed, question).readUIntBE(0, 6) / 2 ** 48;
 
-/** Ten bytes, as a UUID wants them. */
+/** Ten bytes, the amount that `uuidV7` needs. */
 export const drawBytes = (seed: number, ...question: Question): Uint8Array => digestOf(seed, question).subarray(0, 10);
 
 /** A permutation of 0 to `count` - 1, determined by the seed and `question`. Any prefix is a uniform sample. */

@@ -1,4 +1,4 @@
-/** When something happens to the fleet, and to which hosts: pure. */
+/** Pure functions that decide when a scenario's events occur, and which hosts they affect. */
 import { ANY_HOST } from "./fault.ts";
 import { chosen, type HostProfile } from "./plan.ts";
 import type { FleetEvent } from "./scenario.ts";
@@ -6,7 +6,7 @@ import type { FleetEvent } from "./scenario.ts";
 /** `n` counts the event's repetitions, from 0. */
 export type Occurrence = { atMs: number; index: number; n: number; event: FleetEvent };
 
-/** In the order of time. */
+/** Every repetition of every event, sorted by time. */
 export const occurrencesOf = (events: readonly FleetEvent[]): Occurrence[] =>
   events
     .flatMap((event, index) =>

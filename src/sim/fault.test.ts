@@ -16,7 +16,7 @@ describe("scripted faults", () => {
     ["sim-00?7:rolled_back=v0.162.0", "sim-0017", "0.162.0", true],
     ["sim-*:rolled_back=0.162.0", "sim-0017", "0.161.0", false],
     ["web.example-*:offline", "webXexample-1", undefined, false],
-  ])("%s for %s with %s: %s", (text, host, version, fits) => {
+  ])("whether %s applies to host %s at version %s is %s", (text, host, version, fits) => {
     expect(firstFor([parseFault(text)], host, version) !== undefined).toBe(fits);
   });
   it.each(["sim-1", "sim-1:explode", "sim-1:fail@flying", "sim-1:fail=162", ":silent", "a b:silent"])(
@@ -25,7 +25,7 @@ describe("scripted faults", () => {
       expect(() => parseFault(text)).toThrow(TypeError);
     },
   );
-  it("use the first match", () => {
+  it("apply in order: the first that matches a host wins", () => {
     const faults = ["sim-1:vanish", "sim-*:silent"].map(parseFault);
     expect(firstFor(faults, "sim-1")).toBe("vanish");
     expect(firstFor(faults, "sim-2")).toBe("silent");

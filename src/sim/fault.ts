@@ -5,7 +5,7 @@
 import { STEPS, type FailureClass, type Step } from "../domain/brand.ts";
 import { normalizeVersion } from "../domain/updater/version.ts";
 
-/** What each kind does, as `--help` says it. */
+/** The fault kinds, with their `--help` descriptions. */
 export const FAULT_KINDS = {
   fail: "The update fails at the step after @ (default: verifying), and is rolled back if the collector was stopped",
   rolled_back: "The new version is unhealthy, and the host rolls back",
@@ -29,14 +29,14 @@ export const FAULT_NAMES = Object.keys(FAULT_KINDS) as [FaultKind, ...FaultKind[
 
 export type Fault = {
   hosts: RegExp;
-  /** How many of those hosts have it, 0 to 1. */
+  /** The fraction of the matching hosts that have the fault, from 0 to 1. */
   share: number;
   kind: FaultKind;
   step: Step | undefined;
   /** Overrides the step's default failure class. */
   failureClass: FailureClass | undefined;
   version: string | undefined;
-  /** For a fault of the data flow: it applies while the running configuration contains this text. */
+  /** Restricts a data flow fault, which then applies only while the running configuration contains this text. */
   config?: string | undefined;
   /** The fault skips a host's first `skip` attempts or configurations, then affects the next `times`. */
   skip: number;
@@ -83,7 +83,7 @@ const globOf = (pattern: string): RegExp =>
   new RegExp(`^${pattern.replaceAll(".", "\\.").replaceAll("*", ".*").replaceAll("?", ".")}$`);
 
 export type Occasion = {
-  /** What is offered or run, if the fault asks for one. */
+  /** The offered or running version, for faults that are restricted to one version. */
   version?: string | undefined;
   /** The number of the attempt or configuration on this host, from 1. */
   n?: number;

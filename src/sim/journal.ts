@@ -2,7 +2,7 @@
 import type { AttemptOutcome } from "../domain/updater/attempt.ts";
 
 export type HostEvent =
-  /** An offer of a package arrived, a repeated one too. */
+  /** A package offer arrived. Repeated offers are recorded too. */
   | { what: "offer"; version: string }
   | { what: "begun"; version: string }
   /** From here on an attempt cannot be withdrawn. */
@@ -13,7 +13,7 @@ export type HostEvent =
   | { what: "config_ended"; hash: string; applied: boolean }
   | { what: "health"; healthy: boolean };
 export type JournalEntry = HostEvent & {
-  /** By the clock of `performance.now()`, in milliseconds. */
+  /** The `performance.now()` time, in milliseconds. */
   at: number;
   host: string;
 };

@@ -17,7 +17,7 @@ const read = parseScenario("groups: [{name: a, hosts: 2}]", "s.yaml");
 const [profile, other] = read.ok ? planHosts(read.scenario) : [];
 if (profile === undefined || other === undefined) throw new Error("no hosts");
 
-it("names, versions and configurations outlive the simulator", async () => {
+it("UIDs, versions and configurations survive a simulator restart", async () => {
   const file = join(folder, "state.json");
   const first = await openMemory(file);
   const host = first.host(profile);
@@ -30,7 +30,7 @@ it("names, versions and configurations outlive the simulator", async () => {
   const second = await openMemory(file);
   expect(second.host(profile)).toEqual(host);
   expect(second.config("aa")).toEqual(config);
-  expect(second.config("bb").size).toBe(0); // nobody runs it
+  expect(second.config("bb").size).toBe(0); // dropped, because no host runs it
   expect(second.host(other).collectorUid).not.toBe(host.collectorUid);
 });
 

@@ -22,35 +22,35 @@ export type HostMemory = {
   collectorUid: string;
   updaterUid: string;
   version: string;
-  /** The version before the active one: the one-step return is allowed. */
+  /** The version before the active one. The host allows a downgrade to this version. */
   previousVersion: string | undefined;
   installed: { packageHash: string; allPackagesHash: string } | undefined;
   answer: Answer | undefined;
   attempt: UpdateAttempt | undefined;
-  /** Attempts begun, and how they ended. */
+  /** The number of attempts started. */
   attempts: number;
   outcomes: Record<AttemptOutcome, number>;
   lastFailure: string;
-  /** By content hash. */
+  /** Failed offers that are not retried yet, keyed by content hash and any handed-over configuration. */
   backoff: Record<string, { cause: string; untilMs: number }>;
-  /** The one that was received last. */
+  /** The most recently received configuration. */
   config: { hash: string; status: number; error: string } | undefined;
-  /** Configurations received, one that is sent again not counted. */
+  /** The number of configurations received, not counting resends of the current one. */
   configs: number;
   /** Hash of the configuration that the collector runs. */
   runs: string | undefined;
-  /** The collector fails to start with that configuration. */
+  /** True if the collector fails to start with the configuration in `runs`. */
   broken: boolean;
 };
 
 export type Memory = {
   host(profile: HostProfile): HostMemory;
-  /** Many hosts get the same bytes: they are kept once, by the server's hash of them. */
+  /** Stores a configuration once for all hosts, keyed by the server's hash of it. */
   keepConfig(hash: string, config: ConfigMap): void;
   config(hash: string | undefined): ConfigMap;
-  /** Something changed: it is on disk soon. */
+  /** Schedules a write of the state file. */
   changed(): void;
-  /** Resolves when everything is on disk. Throws what went wrong. */
+  /** Resolves when everything is on disk. Rejects if the write fails. */
   save(): Promise<void>;
 };
 

@@ -12,7 +12,7 @@ export const headersOf = (offer: PackagesAvailable): Record<string, string> =>
     (offer.packages.get(BRAND.packageName)?.file?.headers ?? []).map(({ key, value }) => [key, value]),
   );
 
-/** Why the host's own policy refuses it before any download; undefined if it does not. */
+/** Why the host's policy refuses the offer before any download, or undefined if it allows the offer. */
 export function refusalOf(
   offeredVersion: string,
   { version, previousVersion }: HostMemory,

@@ -14,6 +14,6 @@ it("a polling host needs one connection of its own", () => {
   expect(checkOpenFiles(mixed, 16, 19_079)).toBeDefined();
 });
 
-it("this process has a limit, or none", () => {
+it("openFilesLimit returns a positive limit or Infinity", () => {
   expect(openFilesLimit()).toBeGreaterThan(0);
 });

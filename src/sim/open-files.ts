@@ -1,13 +1,13 @@
 /** Checks before the start that the open-file limit is high enough for all connections. */
 import type { HostProfile } from "./plan.ts";
 
-/** Beside the connections: files, standard streams, what Node itself holds. */
+/** File descriptors needed in addition to connections: files, standard streams and Node.js's own. */
 const OTHER_FILES = 64;
 
 /** Sockets for the supervisor and the updater. HTTP agents share a few connections. */
 const filesOf = ({ transport }: Pick<HostProfile, "transport">): number => (transport === "http" ? 1 : 2);
 
-/** What is wrong with this limit of open files for so many hosts, and what to do; undefined: nothing. */
+/** An error message with advice if `limit` is too low for these hosts, otherwise undefined. */
 export function checkOpenFiles(
   hosts: readonly Pick<HostProfile, "transport">[],
   downloadsAtOnce: number,
@@ -22,7 +22,7 @@ export function checkOpenFiles(
   );
 }
 
-/** Node has already raised it to the hard limit. */
+/** The soft limit on open files, which Node.js has already raised to the hard limit. */
 export function openFilesLimit(): number {
   const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: unknown } } };
   const soft = report.userLimits?.open_files?.soft;

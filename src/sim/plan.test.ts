@@ -38,7 +38,7 @@ events:
   - {at: 10s, every: 5s, times: 3, do: storm, share: 20%}
   - {at: 12s, do: offline, for: 1s, groups: [b]}
 `;
-/** Everything that a host will ever decide, as far as a test asks. */
+/** The host's decisions for its first three attempts, configurations and messages. */
 const decisionsOf = (host: HostProfile) =>
   [1, 2, 3].map((n) => [
     host.version,
@@ -59,7 +59,7 @@ describe("the hosts of a scenario", () => {
     expect(planHosts(scenarioOf(MIXED, 2)).map(decisionsOf)).not.toEqual(first);
   });
 
-  it("are as many as the shares say, with exactly the versions and faults of the shares", () => {
+  it("get their groups, versions and faults in exactly the configured shares", () => {
     const hosts = planHosts(scenarioOf(MIXED));
     const a = hosts.filter(({ group }) => group === "a");
     const b = hosts.filter(({ group }) => group === "b");
@@ -75,7 +75,7 @@ describe("the hosts of a scenario", () => {
     expect(b.filter(({ faults }) => faults.length > 0).every(({ uidOf }) => uidOf === "b-0001")).toBe(true);
   });
 
-  it("add up for any shares", () => {
+  it("add up to the total for any group shares", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 50_000 }),
@@ -109,7 +109,7 @@ describe("the hosts of a scenario", () => {
 });
 
 describe("events", () => {
-  it("happen in the order of time, each time to another sample of the right size", () => {
+  it("occur in chronological order, each on a new sample of hosts of the right size", () => {
     const scenario = scenarioOf(MIXED);
     const hosts = planHosts(scenario);
     const all = occurrencesOf(scenario.events);
@@ -137,7 +137,7 @@ describe("a spread", () => {
     [tail, 0, 0],
     [tail, 0.999_999_999, 20_000],
     [{ kind: "tail", medianMs: 0, p99Ms: 0 } as const, 0.99, 0],
-  ])("%j at %d is %d ms", (of, chance, ms) => {
+  ])("%j sampled at quantile %d is %d ms", (of, chance, ms) => {
     expect(sample(of, chance)).toBe(ms);
   });
 });

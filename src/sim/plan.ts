@@ -1,4 +1,4 @@
-/** The hosts of a scenario: the same ones for the same scenario and seed. */
+/** Generates the hosts of a scenario. The same scenario and seed always give the same hosts. */
 import { shuffled } from "./draw.ts";
 import type { Fault } from "./fault.ts";
 import type { TrafficSettings } from "./data-flow/traffic.ts";
@@ -6,27 +6,27 @@ import { countsOf, type Group, type Scenario, type Timing } from "./scenario.ts"
 
 export type HostProfile = {
   seed: number;
-  /** In the whole scenario, from 0. */
+  /** The host's position among all hosts of the scenario, from 0. */
   index: number;
   name: string;
   group: string;
-  /** Whose instance UIDs it starts with: its own name, or for a clone that of another host. */
+  /** The host name from which the initial instance UIDs are derived. For a clone, it is another host's name. */
   uidOf: string;
   transport: "websocket" | "http";
   distribution: string;
   os: string;
   arch: string;
-  /** What it runs when it is simulated for the first time. */
+  /** The initial collector version, used if the state file has no entry for the host. */
   version: string;
   attributes: Readonly<Record<string, string>>;
-  /** `receivers/otlp` and so on; absent: it does not report any. */
+  /** The available components, such as `receivers/otlp`. If undefined, the collector does not report them. */
   components: readonly string[] | undefined;
   download: "real" | "hash";
   configHandover: boolean;
-  /** Absent: its updater sends no flow reports. */
+  /** If absent, the host's updater sends no data flow reports. */
   traffic?: TrafficSettings | undefined;
   timing: Timing;
-  /** Those that this host has. */
+  /** The group's faults that were assigned to this host. */
   faults: readonly Fault[];
 };
 
@@ -56,7 +56,7 @@ function planGroup(seed: number, group: Group, count: number): Omit<HostProfile,
   });
 }
 
-/** Exactly the share of the hosts that the pattern names, rounded; at least one if there is a share at all. */
+/** Picks `share` of the names that match `hosts`, rounded. A nonzero share picks at least one. */
 export function chosen(
   seed: number,
   names: readonly string[],
@@ -70,7 +70,7 @@ export function chosen(
   return new Set(order.map((i) => fitting[i] ?? ""));
 }
 
-/** By index: each version has its part of the group, as exactly as whole hosts allow. */
+/** The initial version of each host, by index in the group. Versions are assigned in proportion to their weights. */
 function versionsOf(seed: number, { name, versions, version }: Group, count: number): string[] {
   const entries = Object.entries(versions);
   const total = entries.reduce((sum, [, weight]) => sum + weight, 0);

@@ -1,7 +1,7 @@
 /**
- * The agent's end of OpAMP over plain HTTP, with the habits of the reference client: one request at a time, at once when
- * something changed, else every heartbeat interval. The same message again, ever later, on network errors, 429 and 503;
- * after any other refusal the message is lost, and the gap in the sequence makes the server ask for everything.
+ * An OpAMP client over plain HTTP that behaves like the reference client. It sends one request at a time: immediately
+ * after a change, otherwise every heartbeat interval. After a network error, 429 or 503, it resends the message with
+ * backoff. After any other refusal it drops the message, and the sequence gap makes the server request the full state.
  */
 import { gzipSync } from "node:zlib";
 import { request, type Dispatcher } from "undici";
@@ -95,7 +95,7 @@ class PollingClient implements CuttableClient {
     }
   }
 
-  /** Until it is delivered or lost. */
+  /** Sends the frame, with retries. Returns undefined if the message is dropped or the client stops. */
   private async deliver(frame: Buffer): Promise<ServerToAgent | undefined> {
     for (let attempt = 0; this.state === "started"; attempt++) {
       let leastMs = 0;
@@ -150,7 +150,7 @@ class PollingClient implements CuttableClient {
     return { status, leastMs, message: status === 200 ? decodeServerToAgent(withHeader(body)) : undefined };
   }
 
-  /** What the server does not know yet; with nothing new it is a heartbeat. */
+  /** Encodes the unsent parts of the state. If there are none, the message is a heartbeat. */
   private encode(extra: Pick<AgentToServer, "agentDisconnect"> = {}): Buffer {
     const state = this.options.state();
     const frame = encodeAgentToServer({

@@ -9,7 +9,7 @@ import { PACKAGE_STATUS, type ComponentHealth, type PackageStatuses } from "../p
 import type { HostMemory } from "./memory.ts";
 import type { HostProfile } from "./plan.ts";
 
-/** Parts are made when they are sent: most messages are heartbeats. */
+/** Uses getters to build each part only when it is sent, because most messages are heartbeats. */
 export function updaterState(
   host: HostProfile,
   memory: HostMemory,

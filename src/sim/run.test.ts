@@ -24,7 +24,7 @@ const options = (hosts: number, connectPerSecond: number): SimOptions => ({
   log: { info: () => undefined, warn: () => undefined },
 });
 
-it("more hosts than open files are an error that says how many are needed, before the first one connects", async () => {
+it("the start fails, naming the required limit, if the hosts need more open files than allowed", async () => {
   await expect(startSimulation({ ...options(50_000, 1), maxOpenFiles: 20_000 })).rejects.toThrow(/100080.*20000/);
 });
 

@@ -20,7 +20,7 @@ import { SimCollector } from "./sim-collector.ts";
 import { SimUpdater } from "./sim-updater.ts";
 
 export type SimOptions = {
-  /** ws:// or wss:// URL of the server; without a path the OpAMP path is meant. */
+  /** ws:// or wss:// URL of the server; without a path, the default OpAMP path is used. */
   server: string;
   token: string;
   /** Enrollment tokens by group name, for groups that have their own. */
@@ -34,22 +34,25 @@ export type SimOptions = {
   localAddresses?: readonly string[];
   /** The process's open-file limit, checked before the first host connects. Default: none. */
   maxOpenFiles?: number;
-  /** Told each event at once. */
+  /** Called for each host event as it happens. */
   journal?: (entry: JournalEntry) => void;
   log: AgentLog;
 };
 export type Simulation = {
   counts(): { hosts: number; connected: number };
-  /** Resolves when every host that is to connect has done so once; rejects when `signal` is aborted first. */
+  /** Resolves when all hosts without the `offline` fault are connected. Rejects if `signal` aborts first. */
   allConnected(signal: AbortSignal): Promise<void>;
-  /** The scenario's events, from now on. Resolves after the last one; rejects when the simulation ends first. */
+  /**
+   * Runs the scenario's events, timed from this call. Resolves after the last one; rejects when the simulation ends
+   * first.
+   */
   runEvents(): Promise<void>;
   /** Begins or ends an outage of the backend of all hosts with traffic. */
   setBackendDown(isDown: boolean): void;
   account(): HostAccount[];
   /** The current step of each updating host. */
   steps(): Map<string, string>;
-  /** Messages since the start. */
+  /** The number of OpAMP messages since the simulation started. */
   traffic(): { sent: number; received: number };
   /** Disconnects all hosts gracefully and saves the state. */
   stop(): Promise<void>;
@@ -58,7 +61,7 @@ export type Simulation = {
 type Host = { profile: HostProfile; memory: HostMemory; collector: SimCollector; updater: SimUpdater };
 const WATCH_MS = 100;
 
-/** Starts connecting the hosts, as many of them a second as the scenario says. */
+/** Starts connecting the hosts, at the scenario's `connectPerSecond` rate. */
 export async function startSimulation(options: SimOptions): Promise<Simulation> {
   const { scenario } = options;
   const profiles = planHosts(scenario);
@@ -88,7 +91,7 @@ export async function startSimulation(options: SimOptions): Promise<Simulation> 
   return {
     counts: () => ({ hosts: hosts.length, connected: connected() }),
     async allConnected(signal) {
-      // Many hosts take minutes to start: the end may come before.
+      // A large fleet takes minutes to start, so the wait must be abortable.
       while (!isStarted || connected() < present.length) await wait(WATCH_MS, undefined, { signal });
     },
     runEvents: () => runEvents(scenario, present, ending.signal, options.log),
@@ -141,7 +144,7 @@ const accountOfHost = ({ profile, memory, collector, updater }: Host): HostAccou
 /** Limits how much lost time is made up after a stall, to avoid a burst. */
 const CATCH_UP_MS = 100;
 
-/** Spread in time, like hosts that are switched on; ends early when the simulator ends. */
+/** Starts `perSecond` hosts each second. Returns early if `signal` aborts. */
 async function startAll(hosts: readonly Host[], perSecond: number, signal: AbortSignal): Promise<void> {
   let due = performance.now();
   for (const { collector, updater } of hosts) {

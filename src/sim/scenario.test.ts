@@ -65,7 +65,7 @@ describe("a scenario", () => {
     expect(issuesOf(text).join("\n")).toMatch(says);
   });
 
-  it("of the examples is valid", async () => {
+  it("in examples/scenarios is valid", async () => {
     const names = (await readdir(EXAMPLES)).filter((name) => name.endsWith(".yaml"));
     expect(names.length).toBeGreaterThan(2);
     for (const name of names) expect(issuesOf(await readFile(new URL(name, EXAMPLES), "utf8"))).toEqual([]);

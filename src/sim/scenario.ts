@@ -1,4 +1,4 @@
-/** A scenario: one strict YAML file that says which hosts there are, how they behave, and what happens to them when. */
+/** Parses a scenario: a strict YAML file that defines the hosts, their behavior and timed events. */
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS, type Step } from "../domain/brand.ts";
 import { readStrictYaml, type ConfigIssue, type Locate } from "../domain/config/strict-yaml.ts";
@@ -12,9 +12,9 @@ export type Timing = {
   latency: Spread;
   step: Spread;
   steps: Partial<Record<Step, Spread | undefined>>;
-  /** From the start of a collector until it is healthy; absent: as a step. */
+  /** The time from a collector's start until it is healthy. Default: `step`. */
   start: Spread | undefined;
-  /** From the start with a new configuration until the verdict on it. */
+  /** The time from a restart with a new configuration until it is reported as APPLIED or FAILED. */
   apply: Spread;
 };
 
@@ -39,7 +39,7 @@ const version = z.string().transform((value, context) => {
   return z.NEVER;
 });
 
-/** Two spellings of one version add up. */
+/** The weights of two spellings of one version, such as `0.160.0` and `v0.160.0`, are added. */
 const versionWeights = z.record(z.string(), z.number().min(0)).transform((written, context) => {
   const weights: Record<string, number> = {};
   for (const [key, weight] of Object.entries(written)) {
@@ -84,7 +84,7 @@ const group = z.strictObject({
   name: groupName,
   hosts: count.optional(),
   share: percent.optional(),
-  /** An enrolment token of its own, and so labels of its own; relative to the scenario file. */
+  /** A file with the group's own enrollment token, which can give its hosts labels. Relative to the scenario file. */
   tokenFile: text.optional(),
   transport: z.enum(["websocket", "http"]).default("websocket"),
   distribution: text.default("otelcol-contrib"),
@@ -116,7 +116,7 @@ const group = z.strictObject({
   start: spread.optional(),
   apply: spread.prefault("0"),
   download: z.enum(["real", "hash"]).default("real"),
-  /** Whether its updaters take a configuration together with a package; those of 0.1.0 do not. */
+  /** Whether the group's updaters accept a configuration together with a package. Updaters of 0.1.0 do not. */
   configHandover: z.boolean().default(false),
   traffic: traffic.optional(),
   faults: z.array(fault).default([]),
@@ -140,7 +140,7 @@ const schema = z.strictObject({
   heartbeat: duration.prefault("30s"),
   failedRetryBackoff: duration.prefault("10m"),
   downloads: z.int().min(1).default(16),
-  /** From when all hosts are connected; absent: until it is stopped. */
+  /** How long to run after all hosts have connected. If absent, the simulator runs until it is stopped. */
   end: duration.optional(),
   groups: z.array(group).min(1),
   events: z.array(event).default([]),
@@ -149,7 +149,7 @@ type ScenarioFile = z.output<typeof schema>;
 /** The objects of a scenario, for the tables of docs/reference/simulator.md. */
 export const SCENARIO_SCHEMAS = { scenario: schema, group, traffic: traffic.in, fault, event };
 
-/** What happens to a part of the fleet; times count from when all hosts have been connected. */
+/** An event that affects some of the hosts. Times are measured from when all hosts have connected. */
 export type FleetEvent = {
   atMs: number;
   /** The interval between the `times` repetitions. */
@@ -157,7 +157,7 @@ export type FleetEvent = {
   times: number;
   do: "storm" | "offline" | "restart" | "backend_outage";
   forMs: number;
-  /** Absent: all. */
+  /** The affected groups. Undefined means all groups. */
   groups: readonly string[] | undefined;
   share: number;
 };
@@ -182,7 +182,7 @@ export type Scenario = {
 };
 export type ScenarioResult = { ok: true; scenario: Scenario } | { ok: false; issues: ConfigIssue[] };
 
-/** Parses and checks the whole file. `hosts` takes the place of the file's. Everything that is wrong is named at once. */
+/** Parses and checks the whole file. `hosts` overrides the file's total. All issues are reported together. */
 export function parseScenario(content: string, file: string, hosts?: number): ScenarioResult {
   const read = readStrictYaml(schema, content, file);
   if (!read.ok) return { ok: false, issues: read.issues };
@@ -294,7 +294,9 @@ function checkFault({ kind, step, class: failureClass, ...more }: z.output<typeo
   if (more.every === 0) report(["every"], "must be longer than 0");
 }
 
-/** Groups with a count have it; the others get their share of `hosts`, in whole hosts that add up. */
+/**
+ * The number of hosts in each group: its own count, or its share of `hosts`, rounded so that the total is preserved.
+ */
 export function countsOf({ hosts, groups }: Scenario): number[] {
   const exact = groups.map((group) => group.hosts ?? (hosts ?? 0) * (group.share ?? 0));
   const counts = exact.map(Math.floor);

@@ -18,7 +18,7 @@ import { lineOf, redraw, tableOf } from "./table.ts";
 
 export type Terminal = {
   out: (text: string) => void;
-  /** Where the table goes. */
+  /** Receives the status table and error messages. */
   err: (text: string) => void;
   isTty: boolean;
 };
@@ -40,7 +40,7 @@ export async function runSession(
     await simulation.allConnected(ending.signal);
     terminal.out(JSON.stringify({ ready: true, ...simulation.counts() }));
     const events = simulation.runEvents();
-    events.catch(() => undefined); // the simulation ended first
+    events.catch(() => undefined); // rejects if the simulation ends before the last event
     await wait(scenario.endMs ?? LONGEST_MS, undefined, { signal: ending.signal });
   } catch (error) {
     if (!ending.signal.aborted) throw error;
@@ -108,7 +108,9 @@ async function authorityIn(file: string): Promise<Buffer> {
   return Buffer.from(pem);
 }
 
-/** A table in one place on a terminal, a line each time elsewhere; resolves at the end. */
+/**
+ * Prints the status every `everyS` seconds until `signal` aborts: a redrawn table on a terminal, otherwise one line.
+ */
 async function show(simulation: Simulation, everyS: number, terminal: Terminal, signal: AbortSignal): Promise<void> {
   let lines = 0;
   let before = { at: performance.now(), ...simulation.traffic() };
@@ -139,7 +141,7 @@ async function writeReport(file: string, { seed }: Scenario, simulation: Simulat
   await writeFile(file, `${JSON.stringify(report, undefined, 1)}\n`);
 }
 
-/** Says which hosts a scenario has, or what is wrong with it. Exit code: 0 valid, 1 not valid, 2 unreadable. */
+/** Prints a scenario's groups, or its issues. Exit code: 0 valid, 1 not valid, 2 unreadable. */
 export async function checkScenario(file: string, { out, err }: Pick<Terminal, "out" | "err">): Promise<number> {
   let text: string;
   try {

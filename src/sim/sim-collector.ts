@@ -1,4 +1,4 @@
-/** A supervisor with its collector, as the server sees them; a version is only a word here, everything on the wire is real. */
+/** Simulates a supervisor and its collector. The OpAMP messages are real, but no collector binary runs. */
 import { setTimeout as wait } from "node:timers/promises";
 import type { AgentState, CuttableClient } from "../protocol/agent-client.ts";
 import { AGENT_CAPABILITY as CAN, COMMAND, hasBit, REMOTE_CONFIG_STATUS, SERVER_FLAG } from "../protocol/messages.ts";
@@ -20,7 +20,9 @@ const CAPABILITIES =
   CAN.reportsHealth |
   CAN.reportsRemoteConfig |
   CAN.reportsHeartbeat;
-/** What a supervisor says of a collector that does not come up; the reason stays in a log on the host. */
+/**
+ * The error that a supervisor reports if the collector fails to start. The actual cause is only in a log on the host.
+ */
 const EXITED = "Agent exited unexpectedly with exit code 1";
 /** A supervisor's health error between a crash and the restart. */
 const exitOf = (pid: number): string =>
@@ -47,10 +49,12 @@ export class SimCollector {
   private startNanos = 0n;
   private isHealthy = false;
   private lastError = "";
-  /** Hash of the configuration that is reported: that of the collector that came up last. */
+  /**
+   * Hash of the reported effective configuration, which is the last one that the collector started with successfully.
+   */
   private effective: string | undefined;
   private componentsAsked = false;
-  /** How often the collector was started: only the last start counts. */
+  /** Counts collector starts, so that a pending start can detect that a later one superseded it. */
   private starts = 0;
   private messages = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -81,7 +85,7 @@ export class SimCollector {
 
   /** Simulates a service restart, with a new connection and a full report. Resolves when the collector is up. */
   async restartService(version: string, saved?: SavedConfig): Promise<void> {
-    this.starts += 1; // whatever the collector was about to do, it is gone
+    this.starts += 1; // cancels any pending start
     this.flow?.collectorStopped();
     clearInterval(this.timer);
     await this.client.stop();
@@ -127,7 +131,7 @@ export class SimCollector {
     });
   }
 
-  /** Parts are made when they are sent: most messages are heartbeats. */
+  /** Uses getters to build each part only when it is sent, because most messages are heartbeats. */
   private state(): AgentState {
     const { host, memory, context, startNanos, isHealthy, lastError, componentsAsked } = this;
     const { config, collectorUid, version } = memory;
@@ -182,14 +186,14 @@ export class SimCollector {
     else this.begin(this.wait(lateMs).then(() => this.follow(remoteConfig, command)));
   }
 
-  /** As the reference client: a command is alone in its message. */
+  /** Like the reference client, ignores a configuration in a message that has a command. */
   private follow(remoteConfig: AgentRemoteConfig | undefined, command: ServerToAgent["command"]): void {
     if (command !== undefined) {
       if (command.type === COMMAND.restart) this.begin(this.startCollector());
     } else if (remoteConfig !== undefined) this.begin(this.apply(remoteConfig));
   }
 
-  /** As a supervisor does: received, APPLYING while the collector restarts, then APPLIED, or FAILED. */
+  /** Like a supervisor, reports APPLYING while the collector restarts, and then APPLIED or FAILED. */
   private async apply({ config, configHash }: AgentRemoteConfig): Promise<void> {
     const { memory, context } = this;
     const { applied, applying, failed } = REMOTE_CONFIG_STATUS;
@@ -214,7 +218,7 @@ export class SimCollector {
     Object.assign(memory, { runs: hash, broken: plan.do !== "apply" });
     await this.startCollector();
     if (plan.afterMs > 0) await this.wait(plan.afterMs);
-    // A newer configuration or the end of the service has taken over.
+    // Another configuration has replaced this one in the meantime.
     if (memory.config?.hash !== hash) return;
     if (plan.do === "apply") return this.note(hash, applied, "");
     this.note(hash, failed, EXITED);
@@ -235,7 +239,10 @@ export class SimCollector {
     this.client.update(["remoteConfigStatus"]);
   }
 
-  /** The collector starts anew: unhealthy, then as its plan says. Resolves with whether this is still the last start. */
+  /**
+   * Restarts the collector, which is unhealthy until it has started and then follows its scripted faults. Resolves to
+   * false if a later start superseded this one.
+   */
   private async startCollector(lastError = ""): Promise<boolean> {
     const mine = (this.starts += 1);
     this.flow?.collectorStopped();
@@ -286,7 +293,7 @@ export class SimCollector {
   }
 }
 
-/** The parser's text, as a supervisor reports it; undefined if the configuration can be read. */
+/** The parse error that a supervisor would report, or undefined if the configuration parses. */
 function reasonAgainst(config: ConfigMap): string | undefined {
   try {
     pipelinesIn(config);

@@ -25,7 +25,7 @@ import type { HostProfile } from "./plan.ts";
 import { updaterState } from "./report.ts";
 import { savedConfigOf, type SavedConfig, type SimCollector } from "./sim-collector.ts";
 
-/** With the configuration that is handed over, if one is. */
+/** A package offer, with the configuration that was handed over with it, if any. */
 type Offer = PackagesAvailable & { config: SavedConfig | undefined };
 
 type Running = {
@@ -33,7 +33,7 @@ type Running = {
   attempt: RunningAttempt;
   plan: AttemptPlan;
   offer: Offer;
-  /** What a handover has replaced. */
+  /** The configuration that a handover replaced, which a rollback restores. */
   replaced?: SavedConfig;
   abort: AbortController;
 };
@@ -88,7 +88,7 @@ export class SimUpdater {
     await this.client.stop();
   }
 
-  /** An attempt that was cut off by the end of the simulator. */
+  /** Marks an attempt as failed if the simulator's previous run ended during it. */
   private closeStale(attempt: NonNullable<HostMemory["attempt"]>): void {
     if (isOutcome(attempt.status)) return;
     const error = "interrupted by a restart of the updater";
@@ -245,7 +245,7 @@ export class SimUpdater {
       throw new StepError(CLASS_OF_STEP[step], `scripted fault rollback_failed at ${step}`);
   }
 
-  /** Policy first, then the archive, then its digest: as on a real host. */
+  /** Like a real updater, checks the policy, downloads the archive and then verifies its digest. */
   private async download(running: Running, offered: OfferedPackage): Promise<void> {
     const { memory, context } = this;
     const url = urlOf(running.offer);

@@ -28,7 +28,10 @@ export const spread = z.union([duration.transform((ms): Spread => ({ kind: "fixe
   error: "must be a duration, {min, max} or {median, p99}",
 });
 
-/** Milliseconds for a `chance` in [0, 1). The tail is a log-logistic one: half are below the median, one in a hundred above p99. */
+/**
+ * The duration in milliseconds at the quantile `chance`, in [0, 1). A `tail` is a log-logistic distribution with the
+ * given median and p99.
+ */
 export function sample(of: Spread, chance: number): number {
   if (of.kind === "fixed") return of.ms;
   if (of.kind === "uniform") return Math.round(of.minMs + (of.maxMs - of.minMs) * chance);

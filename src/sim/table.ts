@@ -46,7 +46,7 @@ export function lineOf({ hosts, steps, perSecond }: Snapshot): string {
 
 const HEAD = ["group", "hosts", "connected", "healthy", "updating", "versions"];
 
-/** One row a group, then what is true of all. */
+/** One row per group, followed by totals for all hosts. */
 export function tableOf(snapshot: Snapshot): string[] {
   const { hosts, steps, perSecond } = snapshot;
   const groups = Map.groupBy(hosts, ({ group }) => group);
@@ -76,7 +76,7 @@ export function tableOf(snapshot: Snapshot): string[] {
   ];
 }
 
-/** Puts the table in the place of the one before, which had `before` lines. */
+/** The terminal output that overwrites the previous table, which had `before` lines. */
 export const redraw = (lines: readonly string[], before: number): string =>
   `${before === 0 ? "" : `\u001B[${before}A`}${lines.map((line) => `\u001B[2K${line}\n`).join("")}${
     before > lines.length ? "\u001B[J" : ""

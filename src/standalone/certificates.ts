@@ -11,12 +11,15 @@ import { keptSecret, writeFileWhole } from "../embedded/files.ts";
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 20 * 365;
-/** Apple's systems refuse more than 825 days. */
+/** Apple's systems reject certificates that are valid for more than 825 days. */
 const SERVER_DAYS = 820;
 const RENEW_DAYS = 550;
 const crypto: typeof globalThis.crypto = webcrypto;
 
-/** Creates what is missing, and renews an aging certificate or one for another name. Returns when it expires. */
+/**
+ * Creates the CA and the server certificate if they are missing. Renews a certificate that is aging or is for another
+ * host name. Returns the certificate's expiry date.
+ */
 export async function ensureCertificate(layout: Layout, publicUrl: string, now: Date): Promise<Date> {
   const host = new URL(publicUrl).hostname.replaceAll(/^\[|\]$/g, "");
   const authority = await keptSecret(layout.authority, () => createAuthority(now));
@@ -35,7 +38,7 @@ export async function ensureCertificate(layout: Layout, publicUrl: string, now: 
   return new X509Certificate(issued).validToDate;
 }
 
-/** The server reloads the renewed file. */
+/** Checks daily whether the certificate needs renewal. The server reloads the renewed file automatically. */
 export function keepRenewing(layout: Layout, publicUrl: string, log: (line: string) => void): void {
   const failed = (error: Error): void => log(`cannot renew the TLS certificate: ${error.message}`);
   setInterval(() => void ensureCertificate(layout, publicUrl, new Date()).catch(failed), DAY_MS).unref();

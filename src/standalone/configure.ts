@@ -21,7 +21,7 @@ const FLAG_OF: Readonly<Record<string, string>> = { "gitops.url": "--git", "serv
 export async function readSettings(file: string): Promise<Mapping> {
   if (!existsSync(file)) return {};
   const document = parseDocument(await readText(file));
-  // Only the first line: the others quote the file, which may hold a secret.
+  // Keep only the first line of each error. The others quote the file, which may contain a secret.
   const errors = document.errors.map(({ message }) => `${file}: ${message.split("\n")[0]}`);
   if (errors.length > 0) throw refused(errors.join("\n"));
   const settings: unknown = document.toJS() ?? {};
@@ -29,7 +29,10 @@ export async function readSettings(file: string): Promise<Mapping> {
   return settings;
 }
 
-/** The checks of a full installation. Issues name the option or `settings.yaml`, not the generated file. */
+/**
+ * Validates the configuration by the same rules as a full installation. Issues name the option or `settings.yaml`, not
+ * the generated file.
+ */
 export function checkConfig(
   config: Mapping,
   settings: Mapping,
@@ -46,9 +49,9 @@ export function checkConfig(
   return { server: result.settings, warnings: result.warnings.map(describe) };
 }
 
-/** Private folders, generated secrets and Sigstore's public trusted root. */
+/** Creates the private folders, the generated secrets and Sigstore's public trusted root. */
 export async function prepareFolder(layout: Layout, isNew: boolean): Promise<void> {
-  // As root the data folder itself lets PostgreSQL's account pass, so each folder has its own mode.
+  // Under root, other accounts can traverse the data folder, as PostgreSQL's must. So each subfolder is private.
   for (const folder of [layout.secrets, layout.enroll, layout.depot, layout.work, layout.logs]) {
     await mkdir(folder, { recursive: true });
     await chmod(folder, 0o700);
@@ -58,7 +61,7 @@ export async function prepareFolder(layout: Layout, isNew: boolean): Promise<voi
   for (const file of [layout.key, layout.webhookSecret, layout.depotControlToken, layout.depotReadToken])
     await keptSecret(file);
   if (!existsSync(layout.settings)) await writeFileWhole(layout.settings, SETTINGS_TEMPLATE, 0o600);
-  // An unchanged root keeps its date, by which the server warns about its age.
+  // Write the root only if it changed, because the server uses the file's date to warn about its age.
   const root = publicTrustedRoot();
   if (!existsSync(layout.trustedRoot) || (await readFile(layout.trustedRoot, "utf8")) !== root)
     await writeFileWhole(layout.trustedRoot, root);

@@ -1,4 +1,4 @@
-/** Connects myrctl to a standalone installation, so that the first steps need no command for it. */
+/** Creates a myrctl context for a standalone installation, so that a new user need not run `config set-context`. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { programPath } from "../embedded/program.ts";
@@ -18,7 +18,7 @@ export async function offerContext(
   env: NodeJS.ProcessEnv,
   log: (line: string) => void,
 ): Promise<boolean> {
-  // Nobody runs myrctl as a service's account.
+  // Skip this under systemd, because users do not run myrctl from the service's account.
   if (env["JOURNAL_STREAM"] !== undefined && !process.stdout.isTTY) return false;
   const config = async (...args: string[]): Promise<string> =>
     (await promisify(execFile)(process.execPath, [programPath("myrctl"), "config", ...args], { env })).stdout;
@@ -34,7 +34,7 @@ export async function offerContext(
     if (listed.length === 0) log((await config("set-context", NAME, ...options, "--use")).trim());
     else if (!listed.some((it) => it.current && it.server === new URL(server).origin && it.token === tokenFile))
       return false;
-    // These take precedence over the current context.
+    // These variables take precedence over the current context.
     return env["MYRIARCH_SERVER"] === undefined && env["MYRIARCH_DATA"] === undefined;
   } catch (error) {
     const { stderr, message } = error as Error & { stderr?: string };

@@ -23,7 +23,7 @@ export async function install(pool: Pool, layout: Layout, now: Date): Promise<st
     ] as const;
     for (const [kind, file, created] of tokens) {
       if (created === undefined) continue;
-      // Before the commit: the database never has a token that is in no file.
+      // Write the file before the commit, so that a crash cannot leave a token that exists only in the database.
       await writeFileWhole(file, `${created.token}\n`, 0o600);
       await appendAudit(tx, { ...entry, object: `${kind}/${TOKEN_NAME}`, detail: { id: created.id } }, now);
     }
@@ -31,7 +31,10 @@ export async function install(pool: Pool, layout: Layout, now: Date): Promise<st
   return (await readGeneration(pool)).epoch;
 }
 
-/** Changes nothing, so that an empty database can still take the dump. */
+/**
+ * Throws unless the database belongs to this installation. Writes nothing, so that a dump can still be restored into an
+ * empty database.
+ */
 export async function checkInstallation(pool: Pool, installation: string): Promise<void> {
   const { rowCount } = await pool.query("select 1 where to_regclass('installation') is not null");
   if (rowCount !== 0 && (await readGeneration(pool)).epoch === installation) return;

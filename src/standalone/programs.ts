@@ -33,8 +33,8 @@ export async function startServer({ folder, serverConfig }: Layout, signal: Abor
 }
 
 /**
- * The programs of a killed run exit on their own, but hold their ports until then. All of them survive SIGKILL.
- * The search repeats because the supervising process may just have restarted a role.
+ * Kills programs left over from a killed run. They would exit on their own, but keep their ports until then, and
+ * SIGKILL is safe for all of them. The search repeats because the supervising process may just have restarted a role.
  */
 export async function endLeftovers({ serverConfig, depotConfig }: Layout): Promise<void> {
   const isOurs = (args: string[]): boolean => {
@@ -49,13 +49,13 @@ export async function endLeftovers({ serverConfig, depotConfig }: Layout): Promi
     await Promise.all(left.map((process) => endProcess(process, [{ signal: "SIGKILL", waitMs: 60_000 }])));
 }
 
-/** Keeps one older part of each log. The programs append, so their files can be truncated while they run. */
+/** Keeps one rotated copy of each log. The programs append, so their files can be truncated while they run. */
 export async function rotateLogs(folder: string, maxBytes = MAX_LOG_BYTES): Promise<void> {
   for (const name of await readdir(folder)) {
     const file = join(folder, name);
     if (!name.endsWith(".log") || (await stat(file)).size <= maxBytes) continue;
     await copyFile(file, `${file}.1`).catch((error: NodeJS.ErrnoException) => {
-      // The database needs the space more than the old lines do.
+      // On a full disk, truncate without a copy, because the database needs the space.
       if (error.code !== "ENOSPC") throw error;
     });
     await truncate(file);

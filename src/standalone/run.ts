@@ -111,7 +111,10 @@ async function makePlan({ path, ports }: DataFolder, flags: Flags): Promise<Plan
   return { layout, state, external, addresses, server, configWith };
 }
 
-/** Below the ephemeral range: there, an outgoing connection could take the port of a service that is restarting. */
+/**
+ * Chooses ports below the ephemeral range, in which an outgoing connection could take the port of a service that is
+ * restarting.
+ */
 async function choosePorts(ports: DataFolder["ports"]): Promise<void> {
   const first = randomInt(10_000, 11_990);
   for (const [i, name] of ["postgres", "temporal", "depot-control", "depot-read"].entries())

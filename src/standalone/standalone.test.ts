@@ -57,7 +57,7 @@ describe("the configuration", () => {
     expect(await readFile(server.artifacts.trustedRootFile, "utf8")).toBe(publicTrustedRoot());
   });
 
-  test("takes the operator's settings on top", () => {
+  test("is overridden by the operator's settings", () => {
     const { server } = configure({
       server: { tls: null, listen: "127.0.0.1:8080" },
       gitops: { branch: "production", webhookSecretEnv: "HOOK" },
@@ -78,7 +78,7 @@ describe("the configuration", () => {
     [{ gitops: { url: "-x" } }, {}, "settings.yaml: error: gitops.url"],
     [{ gitops: { brunch: "x" } }, {}, "settings.yaml: error: gitops.brunch"],
     [{ server: 1 }, {}, "settings.yaml: error: server"],
-  ])("refuses %j with %j, and names where to fix it", (settings, site, expected) => {
+  ])("refuses the settings %j with the options %j, and names the option or file to fix", (settings, site, expected) => {
     expect(() => configure(settings, { ...SITE, ...site })).toThrow(expected);
   });
 

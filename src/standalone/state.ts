@@ -23,10 +23,13 @@ export type Flags = { git?: string; gitTokenFile?: string; url?: string };
 /** Above 1023, so that no privilege is needed. */
 const DEFAULT_PORT = 8443;
 
-/** A mistake that a restart cannot fix. */
+/** The error for a configuration mistake that a restart cannot fix. */
 export const refused = (issues: string): Error => failure("config_invalid", { issues });
 
-/** Opening a data folder changes its mode, which must not happen to a home folder or to the quickstart's. */
+/**
+ * Refuses a folder with unrelated content, such as a home folder or the quickstart's, because opening a data folder
+ * changes its mode.
+ */
 export async function checkFolder({ folder, state }: Layout): Promise<void> {
   if (!existsSync(folder) || existsSync(state)) return;
   const entries = await readdir(folder, { withFileTypes: true });
@@ -59,7 +62,10 @@ function parseState(text: string, file: string): State {
 export const saveState = (file: string, state: State): Promise<void> =>
   writeFileWhole(file, `${JSON.stringify(state, undefined, 2)}\n`, 0o600);
 
-/** After a move the embedded data is out of date. A server that ran on it would return hosts to an old state. */
+/**
+ * Refuses to switch from an external service back to the embedded one. Its data is out of date, and would return hosts
+ * to an old state.
+ */
 export function checkNoReturn(state: State, external: External, layout: Layout): void {
   const lost = state.external.find((service) => !external[service]);
   if (lost !== undefined)

@@ -6,7 +6,7 @@ import { ImportRefused } from "../import/refused.ts";
 import { valueAt } from "../value-at.ts";
 import { CHART_EXTENSIONS, RESOURCE, type SnippetBase, type SnippetTarget } from "./snippet-base.ts";
 
-/** Its own name, so that it never merges into an `opamp` extension that reports elsewhere. */
+/** A distinct name, so that the snippet never merges into an `opamp` extension that reports to another server. */
 const WATCH_EXTENSION = "opamp/myriarch";
 const TOKEN_PLACEHOLDER = "<enrollment token>";
 
@@ -17,12 +17,12 @@ export type SnippetRequest = {
   base: SnippetBase | undefined;
   /** A random UUID, for collectors that cannot choose their own instance UID. */
   instanceUid: string;
-  /** Old collectors do not start with this setting. */
+  /** Sets `reports_raw_config`. Old collectors do not start with that setting. */
   reportsRaw?: boolean;
 };
 type SnippetStep = { text: string; command?: string };
 export type WatchSnippet = {
-  /** For Kubernetes it has no token, so that it can be committed. */
+  /** The snippet's YAML. For Kubernetes it contains no token, so that it can be committed. */
   content: string;
   /** The manifest of the Secret with the token. */
   secret?: string;
@@ -40,7 +40,7 @@ const POD_FIELDS = [
   ["k8s.node.ip", "MYRIARCH_NODE_IP", "status.hostIP"],
 ] as const;
 const POD_ENV = [
-  // Optional, so that a missing Secret stops neither the collector nor the application of a sidecar.
+  // Optional, so that a missing Secret stops neither the collector nor, for a sidecar, the application in its pod.
   { name: TOKEN_VARIABLE, valueFrom: { secretKeyRef: { name: SECRET, key: "token", optional: true } } },
   ...POD_FIELDS.map(([, name, fieldPath]) => ({ name, valueFrom: { fieldRef: { fieldPath } } })),
 ];
@@ -92,7 +92,10 @@ function bodyOf({ target, server, base, instanceUid, reportsRaw }: SnippetReques
   return { ...(base?.resource && { ...RESOURCE, metadata: base.resource }), spec: { env, config } };
 }
 
-/** Without `instance_uid`, the extension of 0.149.0 parses this value as a UUID, and stops the collector if it is none. */
+/**
+ * Whether the configuration sets `service.instance.id`. Without `instance_uid`, the extension of 0.149.0 parses that
+ * value as a UUID, and stops the collector if it is invalid.
+ */
 function setsInstanceId(config: unknown): boolean {
   const resource = valueAt(config, ["service", "telemetry", "resource"]);
   const attributes = valueAt(resource, ["attributes"]);
@@ -103,7 +106,7 @@ function setsInstanceId(config: unknown): boolean {
 
 const endpointOf = (url: string): string => url.replace(/^http/, "ws").replace(/\/*$/, BRAND.opampPath);
 
-/** Without `token`, the extension is for a pod, which has it in a variable. */
+/** `token` is undefined for a pod, which reads the token from an environment variable. */
 function extensionOf({ url, ca, mayBePublic }: SnippetRequest["server"], token: string | undefined): object {
   const trust =
     ca === undefined ? undefined : { ca_pem: ca, ...(mayBePublic && { include_system_ca_certs_pool: true }) };

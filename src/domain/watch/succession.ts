@@ -4,7 +4,7 @@
  */
 import type { AgentKind } from "../agents/classify.ts";
 
-/** What stays the same over a restart, apart from the host name. */
+/** The properties that, together with the host name, identify a collector across restarts. */
 export type Identity = {
   serviceName: string;
   /** Pods of two namespaces may have the same name. Empty outside Kubernetes. */
@@ -21,7 +21,10 @@ const isSameCollector = (earlier: Identity, later: Identity, succeeds: readonly 
   earlier.hostCredential === later.hostCredential &&
   (earlier.credential === later.credential || succeeds.includes(earlier.credential));
 
-/** The watched hosts of the same name that the newcomer may continue once they are offline, the likeliest first. */
+/**
+ * The watched hosts of the same name that may be earlier processes of the new agent, most likely first. The new agent
+ * can take over such a row only once it is offline.
+ */
 export const candidatesFor = (newcomer: Newcomer, namesakes: readonly Namesake[]): Namesake[] =>
   namesakes
     .filter((it) => isSameCollector(it, newcomer, newcomer.succeeds))
@@ -37,8 +40,9 @@ export type Succession = {
 };
 
 /**
- * Pairs the rows that `candidatesFor` could not: the earlier process still seemed connected, or the host was enrolled.
- * `found` is ordered by time, and so is the result. Each agent continues at most one other.
+ * Pairs earlier and later rows that were not matched at connection time, because the earlier process still seemed
+ * connected or the host has since been enrolled. `found` and the result are ordered by time. Each agent succeeds at
+ * most one other.
  */
 export function pairSuccessions(found: readonly Succession[]): { from: string; to: string }[] {
   const [ended, continuing] = [new Set<string>(), new Set<string>()];

@@ -1,4 +1,6 @@
-/** What a move to another upstream release does to a configuration, as far as component names and a few settings tell. */
+/**
+ * Predicts how a change to another upstream release affects a configuration, from component names and a few settings.
+ */
 import { componentsOf, typeOf, type Component } from "../fleet/components.ts";
 import { renameOf } from "../fleet/renamed-components.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
@@ -9,7 +11,10 @@ import { valueAt } from "../value-at.ts";
 
 type Finding = WatchedReportGroup["upgrade"][number];
 
-/** Never a downgrade for a host that runs an upstream release. Vendors number theirs from 1. */
+/**
+ * The newest of `REMOVALS_KNOWN_UP_TO` and the running upstream (0.x) versions, so it is never a downgrade. Vendor
+ * builds, whose versions start at 1, are ignored.
+ */
 export const defaultUpgradeTarget = (running: readonly string[]): string =>
   running
     .filter((version) => /^0\.\d{1,3}\.\d{1,3}$/.test(version) && normalizeVersion(version) !== undefined)

@@ -74,7 +74,7 @@ test("canonical JSON sorts keys and keeps every digit", () => {
   expect(canonicalJson({ b: [2n ** 63n, undefined], a: null })).toBe('{"a":null,"b":[9223372036854775808,null]}');
 });
 
-test("a setting that only one of two builds reports is uncertain, but a component is not", () => {
+test("between two builds, an extra setting is an uncertain difference, and an extra component a certain one", () => {
   const old = { exporters: { otlp: { endpoint: "a", max_idle_conns: 100 } }, connectors: {} };
   const now = { exporters: { otlp: { endpoint: "b", keepalive: {} }, debug: { verbosity: "basic" } } };
   expect(findDifferences(old, now, false)).toEqual({
@@ -95,11 +95,11 @@ test.each([
   [{ receivers: { file_log: {} } }, "0.150.0", "0.161.0", []],
   [{ service: { telemetry: { metrics: { address: ":8888" } } } }, "0.120.0", "0.128.0", [["setting_removed", true]]],
   [{ service: { telemetry: { metrics: { address: ":8888" } } } }, "0.105.0", "0.128.0", [["setting_removed", false]]],
-])("%j from %s to %s", (config, from, to, expected) => {
+])("finds the upgrade effects on %j from version %s to %s", (config, from, to, expected) => {
   expect(findUpgradeEffects(config, from, to).map(({ code, breaks }) => [code, breaks])).toEqual(expected);
 });
 
-test("the default upgrade is no downgrade, and ignores vendors' versions", () => {
+test("the default upgrade target is never a downgrade, and ignores vendor versions", () => {
   expect(defaultUpgradeTarget(["0.120.0", "0.999.1", "1.80.0", "dev"])).toBe("0.999.1");
   expect(defaultUpgradeTarget(["0.120.0"])).toBe(defaultUpgradeTarget([]));
 });
@@ -132,7 +132,7 @@ test("each group is compared with the most similar larger one, and a small near 
 describe("succession", () => {
   const identity = { serviceName: "otelcol", namespace: "", credential: "token:1", hostCredential: null };
 
-  test("a newcomer continues only its own kind of collector, and prefers its version", () => {
+  test("a new agent matches only rows with its service, namespace and credential, same version first", () => {
     const row = (uid: string, more = {}) => ({
       ...identity,
       uid,
@@ -152,7 +152,7 @@ describe("succession", () => {
     expect(found.map(({ uid }) => uid)).toEqual(["rotated", "recent"]);
   });
 
-  test("rows are merged along a chain, and each continues only one", () => {
+  test("rows are merged in a chain, each with at most one predecessor and one successor", () => {
     const pair = (from: string, to: string, more = {}): Succession => ({
       earlier: { ...identity, uid: from },
       later: { ...identity, uid: to, kind: "watched", ...more },

@@ -82,7 +82,7 @@ function explained({ id, api }: GitHubApp, permission: Permission, { refusal }: 
   return new GitHostError({ ...refusal, kind: refusal.kind === "rejected" ? "denied" : refusal.kind, message });
 }
 
-/** Also accepts `\n` for line breaks, as environment files have it. */
+/** Also accepts a literal `\n` for a line break, as is common in environment files. */
 export function readAppKey(pem: string): KeyObject | undefined {
   try {
     const key = createPrivateKey(pem.replaceAll("\\n", "\n"));
@@ -92,7 +92,9 @@ export function readAppKey(pem: string): KeyObject | undefined {
   }
 }
 
-/** GitHub accepts ten minutes. Centering them allows the most clock skew in both directions. */
+/**
+ * GitHub accepts a JWT lifetime of ten minutes. Centering it on now tolerates the most clock skew in both directions.
+ */
 function signJwt(id: string, key: KeyObject, now: Date): string {
   const nowS = Math.floor(now.getTime() / 1000);
   const claims = { iss: /^\d+$/.test(id) ? Number(id) : id, iat: nowS - 300, exp: nowS + 300 };

@@ -1,4 +1,4 @@
-/** The status client and GitHub Apps, against the mocks of the hosts. */
+/** Tests the commit status client and GitHub App tokens against mock Git hosts. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -27,8 +27,8 @@ async function open<K extends keyof typeof START>(kind: K) {
   return { host: host as Awaited<ReturnType<(typeof START)[K]>>, ...client };
 }
 
-describe.each(["github", "gitlab", "gitea"] as const)("%s", (kind) => {
-  test("accepts every state, also twice, and only two of them are successes", async () => {
+describe.each(["github", "gitlab", "gitea"] as const)("the status client for %s", (kind) => {
+  test("posts every state repeatably, and reports only rolled_out and no_change as success", async () => {
     const { host, post, probe } = await open(kind);
     expect(await probe()).toBeUndefined();
     const successes = [];
@@ -41,7 +41,7 @@ describe.each(["github", "gitlab", "gitea"] as const)("%s", (kind) => {
     expect(host.statuses[0]).toMatchObject({ commit: COMMIT, name: "myriarch", url });
   });
 
-  test("tells a missing commit from an outage and a bad credential", async () => {
+  test("distinguishes a missing commit from an outage and a bad credential", async () => {
     const { host, post } = await open(kind);
     host.missingCommits.add(COMMIT);
     expect(await post(COMMIT, "pending")).toMatchObject({ kind: "missing_commit" });
@@ -126,7 +126,7 @@ describe("a GitHub App", () => {
     expect(await fetch()).toBe(commit);
   });
 
-  test("names what is wrong with its setup", async () => {
+  test("reports clock skew, a missing permission, a missing installation and an invalid key", async () => {
     const { host, commit, settings, privateKeyFile, fetch } = await openApp();
     const problem = async (skew = 0) => (await clientFor(settings, () => later(skew)).probe())?.message;
     expect([await problem(-4), await problem(4), await checkNamedFiles(settings)]).toEqual([undefined, undefined, []]);

@@ -7,7 +7,7 @@ import { repositoryUrl, statusBody, type StatusTarget } from "../../domain/git-h
 import { createAppTokens, type HostDeps, type TokenSource } from "./github-app.ts";
 import { callGitHost, GitHostError } from "./http.ts";
 
-/** Both return undefined on success. */
+/** Both methods return undefined on success. */
 export type StatusClient = {
   /** Safe to repeat. */
   post: (commit: string, state: CommitState) => Promise<Refusal | undefined>;

@@ -15,7 +15,7 @@ import {
 import { readFolder } from "./read-folder.ts";
 
 const EXAMPLE = fileURLToPath(new URL("../../../examples/quickstart/", import.meta.url));
-// threads start slowly on a machine that is busy with everything else
+// Threads start slowly on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
 let folder = "";
@@ -38,7 +38,7 @@ test("the quickstart's repository is valid, without warnings [G5]", async () => 
   expect(verdict.objects.map(({ kind }) => kind)).toContain("Fleet");
 });
 
-test("a folder is read without following links, Git's own folder left out", async () => {
+test("reading a folder skips .git and does not follow symbolic links", async () => {
   await write("fleets/a.yaml", "a: 1\n");
   await write(".git/x.yaml", "x");
   await write(".ci/y.yaml", "y");
@@ -50,19 +50,19 @@ test("a folder is read without following links, Git's own folder left out", asyn
   expect(listed).toEqual(["100644 .ci/y.yaml read", "100644 fleets/a.yaml read", "120000 link "]);
 });
 
-test("a file that takes longer than its budget is an issue that names it, and the thread is gone", async () => {
+test("a file that exceeds its time budget is reported by name", async () => {
   const slow = file("fleets/slow.yaml", `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`);
   const verdict = await runValidation([slow], DEFAULT_LIMITS, { revisionMs: 60_000, fileMs: 20 });
   expect(verdict).toMatchObject({ issues: [{ code: "time_budget_exceeded", file: "fleets/slow.yaml" }], objects: [] });
 });
 
-test("a revision that takes longer than its budget is an issue, too [G34]", async () => {
+test("a revision that exceeds its time budget is reported as an issue [G34]", async () => {
   const slow = file("fleets/slow.yaml", `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`);
   const verdict = await runValidation([slow], DEFAULT_LIMITS, { revisionMs: 20, fileMs: 60_000 });
   expect(verdict.issues).toMatchObject([{ code: "time_budget_exceeded" }]);
 });
 
-test("cancelling ends the thread and says so", async () => {
+test("an aborted validation rejects with the abort reason", async () => {
   const abort = new AbortController();
   const slow = file("fleets/slow.yaml", `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`);
   const running = runValidation([slow], DEFAULT_LIMITS, DEFAULT_BUDGET, abort.signal);
@@ -83,7 +83,7 @@ const fleet = (name: string, target = "0.162.0"): RepositoryFile =>
     object("Fleet", name, `{selector: {}, priority: 1,\n blueprint: b, version: {target: "${target}"}}`),
   );
 const sample = file("samples/agents/s.yaml", "name: s\n");
-/** Enough bytes that they are read in threads of their own. */
+/** A revision that is large enough to be parsed in reader threads. */
 const large = (): RepositoryFile[] => [blueprint(BIG), fleet("one"), fleet("two"), file("x.yaml", "a: [\n"), sample];
 const SLOW = `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`;
 
@@ -114,7 +114,7 @@ test("parsed files are cached by blob ID", async () => {
       return objects.flatMap(({ kind, spec }) => (kind === "Fleet" ? [spec.version?.target] : []))[0];
     };
     expect(await versionOf("1", "0.162.0")).toBe("0.162.0");
-    // equal ids are equal bytes: that these differ only shows that nobody looked
+    // The same blob ID with different content returns the old result, so the file was not parsed again.
     expect(await versionOf("1", "0.163.0")).toBe("0.162.0");
     expect(await versionOf("2", "0.163.0")).toBe("0.163.0");
     expect(await versionOf("1", "0.164.0")).toBe("0.164.0");
@@ -141,7 +141,7 @@ test("slow files are reported by name, and the others are validated normally", a
   expect(verdict.issues.filter((issue) => !slow.includes(issue))).toEqual(expected.issues);
 });
 
-test("a file that needs more memory than a thread has is an issue, the process stays", async () => {
+test("a file that exceeds a thread's memory limit is reported as an issue, without crashing the process", async () => {
   const files = [...large(), file("slow/a.yaml", SLOW)];
   const verdict = await judging({ threads: 2, heapMb: 40 }, (judge) => judge.validate(files, DEFAULT_LIMITS));
   expect(verdict.issues).toContainEqual(
@@ -169,14 +169,14 @@ test("a killed validator handles the next revision, and retries files that hit a
   });
 });
 
-test("options reach the thread", async () => {
+test("validation options are passed to the worker thread", async () => {
   const components = { receivers: ["otlp"], processors: [], exporters: [], connectors: [], extensions: [] };
   const files = [blueprint(), fleet("one"), sample];
   const verdict = await runValidation(files, DEFAULT_LIMITS, DEFAULT_BUDGET, undefined, { components });
   expect(verdict.issues).toMatchObject([{ code: "invalid_config", path: "spec.config.exporters.debug" }]);
 });
 
-test("a caller's bug is an error, not a verdict", async () => {
+test("a file passed without its content throws instead of producing an issue", async () => {
   const withoutBytes: RepositoryFile = { path: "a.yaml", mode: "100644", size: 1 };
   await expect(runValidation([withoutBytes], DEFAULT_LIMITS)).rejects.toThrow("a.yaml");
 });

@@ -10,7 +10,10 @@ import { GitFailed } from "../process.ts";
 
 const [FILE, LINK, SUBMODULE] = ["100644", "120000", "160000"];
 const TIMEOUT_MS = 120_000;
-/** A container's checkout has another owner. `core.fsmonitor` is the one setting that would make `ls-files` run a program. */
+/**
+ * `safe.directory` is set because a checkout in a container often has another owner. `core.fsmonitor` is the one
+ * setting that would make `ls-files` run a program.
+ */
 const SETTINGS = ["-c", "safe.directory=*", "-c", "core.fsmonitor="];
 /** `TAG MODE OID STAGE\tPATH` of a tracked entry, or `? PATH`. */
 const ENTRY = /^(?:\? |(\S) (\d+) \S+ \d\t)(.*)$/s;
@@ -19,8 +22,8 @@ const ENTRY = /^(?:\? |(\S) (\d+) \S+ \d\t)(.*)$/s;
 export type Unlisted = { reason: string };
 
 /**
- * The entries below `path` in `folder`. Undefined if Git has nothing in `folder`, which is then no part of the
- * repository around it. Throws GitFailed if a sparse checkout lacks a file that the server would read.
+ * The entries below `path` in `folder`. Undefined if Git lists nothing in `folder`, which then does not belong to the
+ * enclosing repository. Throws GitFailed if a sparse checkout lacks a file that the server would read.
  */
 export async function listWorkTree(folder: string, path: string): Promise<RepositoryEntry[] | Unlisted | undefined> {
   const listed = await git(folder, ["ls-files", "-z", "-t", "--stage", "--cached", "--others", "--exclude-standard"]);
@@ -29,7 +32,7 @@ export async function listWorkTree(folder: string, path: string): Promise<Reposi
   const lines = listed.split("\0").filter((line) => line !== "");
   if (lines.length === 0) return undefined;
   const prefix = path === "" ? "" : `${path}/`;
-  // by path, because a file with a merge conflict is listed once for each side
+  // Keyed by path, because a file with a merge conflict is listed once for each side.
   const entries = new Map<string, RepositoryEntry>();
   for (const line of lines) {
     const [, tag, staged = "", name = ""] = ENTRY.exec(line) ?? [];
@@ -63,7 +66,7 @@ function statOf(path: string): Stats | undefined {
 }
 
 async function git(cwd: string, args: readonly string[]): Promise<string | Unlisted> {
-  // the user's own ignore rules also keep files out of commits
+  // Keep the user's Git configuration, because its global ignore rules also keep files out of commits.
   const { HOME, XDG_CONFIG_HOME } = process.env;
   const env = { ...localEnvironment(), HOME, XDG_CONFIG_HOME };
   try {

@@ -15,7 +15,7 @@ type Job = { task: ReadTask; index: number };
 /** The job that killed a thread. */
 type FailedJob = { job: Job; reason: string };
 
-/** So much is handed to a thread ahead of time, so that it never waits for the next small file. */
+/** How many bytes are sent to a thread in advance, so that it never waits for the next small file. */
 const AHEAD_BYTES = 64 * 1024;
 
 /** Returns the results in the order of `tasks`. Rejects only on an internal error. */
@@ -41,7 +41,7 @@ export async function readFiles(tasks: readonly ReadTask[], limits: ReadLimits):
   });
 }
 
-/** Lets one thread read from the queue until it is empty. What it was given and did not read goes back. */
+/** Runs one thread until the queue is empty or a file exceeds a limit. The thread's unread jobs return to the queue. */
 async function drain(
   queue: Job[],
   readings: Map<number, ParsedFile>,

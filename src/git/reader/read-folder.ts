@@ -5,8 +5,8 @@ import type { Limits, RepositoryEntry, RepositoryFile } from "../../domain/gitop
 import { readSelected } from "./read-selected.ts";
 
 /**
- * The `listed` entries, or all at and below `folder`, with the content of those that validation reads. Git's own folder
- * is left out, symbolic links are not followed. Rejects when something cannot be read.
+ * Returns the `listed` entries, or by default all entries below `folder`, with content for the files that validation
+ * reads. Skips `.git` and does not follow symbolic links. Rejects if a file cannot be read.
  */
 export async function readFolder(
   folder: string,

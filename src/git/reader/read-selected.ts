@@ -1,4 +1,4 @@
-/** The one way to load a revision's content, for commits and folders alike. */
+/** Loads a revision's content. Shared by the readers of commits and of folders. */
 import {
   isIgnoreFile,
   selectFiles,
@@ -8,7 +8,7 @@ import {
   type Selection,
 } from "../../domain/gitops/repository-files.ts";
 
-/** All entries, with the content of those that validation needs. `read` returns contents by path. */
+/** Returns all entries, with content for the files that validation needs. `read` returns contents by path. */
 export async function readSelected<Entry extends RepositoryEntry>(
   entries: readonly Entry[],
   limits: Limits,

@@ -1,4 +1,4 @@
-/** A thread that reads files one after the other: a hostile file can exhaust or hang this thread only. */
+/** A worker thread that parses files one at a time, so that a hostile file can exhaust or hang only this thread. */
 import { parentPort } from "node:worker_threads";
 import { readFile, type ReadTask } from "../../domain/gitops/parse/file-reading.ts";
 import type { ReadMessage } from "./read-files.ts";

@@ -28,7 +28,7 @@ export type ValidationMessage =
 
 export type RunOptions = ValidateOptions & { signal?: AbortSignal | undefined };
 export type Validator = {
-  /** The verdict on `files`. Rejects only when a thread fails for a reason that is ours, or when `signal` aborts. */
+  /** Validates `files`. Rejects only on an internal error in a thread, or when `signal` aborts. */
   validate: (files: readonly RepositoryFile[], limits: Limits, options?: RunOptions) => Promise<Verdict>;
   close: () => Promise<void>;
 };

@@ -11,7 +11,7 @@ import type { ValidationMessage, ValidationTask } from "./run-validation.ts";
 import { ownTimeMs } from "./thread-time.ts";
 
 const limits = workerData as ReadLimits;
-/** Below this a thread takes longer to start than to read. */
+/** Up to this total size, files are parsed in this thread, because starting another would take longer. */
 const INLINE_BYTES = 256 * 1024;
 
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a port has no origin

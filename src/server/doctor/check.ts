@@ -3,9 +3,9 @@ import { failed, type Finding, type Outcome } from "../../domain/doctor/findings
 
 export type Check = {
   name: string;
-  /** What to do if `run` throws or does not end. */
+  /** The advice to show if `run` throws or times out. */
   fix: string;
-  /** Changes nothing. `signal` aborts when the time is up. */
+  /** Must not change anything. `signal` aborts at the timeout. */
   run(signal: AbortSignal): Promise<Outcome>;
 };
 

@@ -14,7 +14,7 @@ import { pendingMigrations } from "../../store/migrate.ts";
 import { secretOf } from "../secrets.ts";
 import type { Check } from "./check.ts";
 
-/** Hands the registered depots to `found`, if the database is usable. */
+/** Calls `found` with the registered depots, if the database is usable. */
 export const databaseCheck = ({ database }: ServerSettings, found: (depots: RegisteredDepots) => void): Check => ({
   name: "database",
   fix: "Check the database URL's host, port, role, password, database name and sslmode, and that PostgreSQL runs.",

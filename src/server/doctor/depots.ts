@@ -20,7 +20,7 @@ export function depotChecks(settings: ServerSettings, registered: RegisteredDepo
   const { nodes } = settings.depots;
   const rows = registered?.depots ?? [];
   const removed = new Set(rows.filter(({ state }) => state === "removed").map(({ nodeId }) => nodeId));
-  // as at the next start, the declared addresses replace the registered ones
+  // Declared addresses replace registered ones, as they will at the server's next start.
   const byId = new Map([...rows, ...nodes].map((depot) => [depot.nodeId, depot]));
   const depots = [...byId.values()].filter(({ nodeId }) => !removed.has(nodeId));
   const stale = nodes.map(({ nodeId }) => nodeId).filter((nodeId) => removed.has(nodeId));
@@ -97,7 +97,7 @@ async function inspect(
   return bad.length === disks.length ? failed(detail, show) : warning(detail, show);
 }
 
-/** The answer, or undefined if it fails with this code. */
+/** The result of `answer`, or undefined if it rejects with this error code. */
 const unless = <T>(code: string, answer: Promise<T>): Promise<T | undefined> =>
   answer.catch((error: unknown) => {
     if (isFailure(error) && error.code === code) return undefined;

@@ -1,4 +1,7 @@
-/** Checks the free space here, and reports the disks that running servers find nearly full, such as those of their logs. */
+/**
+ * Checks this machine's free space, and lists the disks that running servers have reported as nearly full, such as
+ * their log disks.
+ */
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { describeSpace, FREE_SPACE, spaceLevel } from "../../domain/disk-space.ts";
 import { failed, ok, warning } from "../../domain/doctor/findings.ts";

@@ -21,9 +21,9 @@ import { restoreCheck } from "./restore.ts";
 export type DoctorOptions = {
   /** Timeout per check. */
   timeoutMs: number;
-  /** Names of checks, or their first words. */
+  /** The checks to skip, by full name or first word. */
   skip: readonly string[];
-  /** Undefined checks for both roles. */
+  /** If undefined, the checks of both roles run. */
   role?: Role | undefined;
 };
 
@@ -37,7 +37,9 @@ export async function examine(settings: ServerSettings, { timeoutMs, skip, role 
       return { check: check.name, ...skipped(`only the ${owner} role needs it; run doctor there too`) };
     return runCheck(check, timeoutMs);
   };
-  /** A second check of the same system would only repeat its failure. */
+  /**
+   * Runs `second` only if `first` passed or warned. Both check the same system, so it would only repeat the failure.
+   */
   const inTurn = async (first: Check, second: Check): Promise<Finding[]> => {
     const found = await run(first);
     if (found.status === "ok" || found.status === "warning") return [found, await run(second)];

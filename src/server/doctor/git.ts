@@ -20,7 +20,7 @@ export const gitCheck = (settings: ServerSettings): Check => ({
       const { commit } = await remoteOf(settings, join(folder, "clone")).fetchHead(signal);
       return ok(`${branch} of ${url} is at ${commit.slice(0, 12)}`);
     } catch (error) {
-      // a new installation starts with an empty repository
+      // A missing branch is only a warning, because a new installation starts with an empty repository.
       if (!isMissingBranch(messageOf(error))) throw error;
       return warning(`${url} has no branch ${branch}`, "Push a first commit, or correct gitops.branch.");
     } finally {

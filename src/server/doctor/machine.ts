@@ -12,7 +12,7 @@ import type { Role } from "../supervise.ts";
 
 type ReadSecrets = { texts: string[]; problems: string[] };
 
-/** The report hides these texts, so they are read even if their check is skipped. */
+/** Secrets are read even if their check is skipped, because their values must be redacted from the report. */
 export async function readSecrets(secrets: readonly Secret[], timeoutMs: number): Promise<ReadSecrets> {
   const read: ReadSecrets = { texts: [], problems: [] };
   const readOne = (secret: Secret) =>
@@ -57,7 +57,7 @@ const hasEntries = (folder: string): Promise<boolean> =>
     },
   );
 
-/** The worker creates a missing folder, so the nearest one that exists decides. */
+/** The worker creates a missing folder, so its nearest existing ancestor must be writable. */
 async function assertWritable(path: string): Promise<void> {
   const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;

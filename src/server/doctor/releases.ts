@@ -18,7 +18,7 @@ type Artifacts = ServerSettings["artifacts"];
 type Mirror = Pick<ArtifactSource, "open" | "readSmall">;
 
 const MAX_SMALL_BYTES = 1024 ** 2;
-/** A source may list a release before its files are there. */
+/** How many of the newest releases to try. A source may list a release before its files are available. */
 const NEWEST = 3;
 
 export function releaseChecks({ artifacts }: ServerSettings): Check[] {

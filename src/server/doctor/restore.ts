@@ -1,4 +1,4 @@
-/** Reports whether rollouts are held because of a restored database. */
+/** Reports whether the installation or a fleet is paused after a database restore. */
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { failed, ok, skipped, warning } from "../../domain/doctor/findings.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";

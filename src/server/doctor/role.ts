@@ -21,7 +21,10 @@ export async function findRole(given: string | undefined): Promise<Role | undefi
   return role;
 }
 
-/** An init process or a shell may come before the program. */
+/**
+ * The `--roles` value in a command line, which may start with an init process or a shell. Undefined unless every
+ * myriarchd in it has the same role.
+ */
 export function roleOfCommand(cmdline: string): Role | undefined {
   const starts = cmdline
     .replaceAll("\0", " ")
@@ -31,7 +34,7 @@ export function roleOfCommand(cmdline: string): Role | undefined {
   return ROLES.find((role) => given.length > 0 && given.every((it) => it === role));
 }
 
-/** The secrets without those that only the other role reads. */
+/** The secrets to check for `role`: all except the ones that only the other role reads. */
 export function secretsFor(settings: ServerSettings, role: Role | undefined): Secret[] {
   const { auth, gitops, artifacts, analysis, notifications, executors } = settings;
   if (role === undefined) return secretsIn(settings);

@@ -8,7 +8,7 @@ import { readTemporalAccess } from "../tls-files.ts";
 import type { Check } from "./check.ts";
 
 type Settings = ServerSettings["temporal"];
-/** gRPC status */
+/** The gRPC status code. */
 const NOT_FOUND = 5;
 const DAY_S = 86_400;
 const FIX = "Check temporal.address, temporal.namespace, the TLS settings and the API key, and that Temporal runs.";

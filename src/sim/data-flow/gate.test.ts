@@ -27,7 +27,7 @@ function mixedFleet(seed: number): VirtualScenario {
 test("raises no false alarm in seeded rollouts with bursty, idle and restarting hosts", () => {
   const outcomes = SEEDS.map((seed) => ({ seed, ...runVirtualRollout(mixedFleet(seed)) }));
   expect(outcomes.filter(({ end, heldMs }) => end !== "succeeded" || heldMs.length > 0)).toEqual([]);
-  // It is not silent for lack of verdicts: hosts with traffic pass, and idle ones never do.
+  // Check that the gate did evaluate the hosts: busy ones pass, and idle ones never do.
   const hosts = outcomes.flatMap(({ seed, checks }) =>
     checks.map(({ state }, at) => ({ state, ...mixedFleet(seed).hosts[at] })),
   );
@@ -39,7 +39,7 @@ test("raises no false alarm in seeded rollouts with bursty, idle and restarting 
 }, 600_000);
 
 test.each(FLOW_FAULTS)(
-  "stops %s at the canary: within 45 s if it is steady, and also if it is bursty",
+  "stops the fault %s at the canary, within 45 s for steady traffic and 5 min for bursty traffic",
   (fault) => {
     for (const seed of FEW_SEEDS)
       for (const pattern of ["steady", "bursty"] as const) {
@@ -64,7 +64,7 @@ test.each([
   ["begins in the bake", 90_000],
   ["begins in the last wave", 200_000],
 ])(
-  "a backend outage that %s holds the rollout, fails no host, and lifts when it ends",
+  "a backend outage that %s holds the rollout, and fails no host; the rollout resumes when the outage ends",
   (_name, fromMs) => {
     for (const seed of FEW_SEEDS) {
       const outage = { fromMs, untilMs: Math.max(0, fromMs) + 6 * MINUTE };

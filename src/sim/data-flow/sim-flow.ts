@@ -21,7 +21,7 @@ export class SimFlow {
   private readonly host: HostProfile;
   private readonly traffic: Traffic;
   private readonly reporter: FlowReporter;
-  /** Set while the server on the other end accepts reports. */
+  /** Set while the connected server accepts data flow reports. */
   private client: CustomSender | undefined;
   private timer: NodeJS.Timeout | undefined;
   private running: { version: string; config: ConfigMap } | undefined;

@@ -9,7 +9,7 @@ function started(pattern: TrafficSpec["pattern"], fault?: FlowFault, seed = 1): 
 const windowsOf = (traffic: Traffic): number[] =>
   Array.from({ length: 600 }, (_, i) => traffic.sample((i + 1) * 5_000)?.receivers[0]?.accepted ?? 0);
 
-it("has the same average with and without bursts, and repeats with its seed", () => {
+it("simulated traffic has the same average with and without bursts, and is repeatable with its seed", () => {
   const [steady, bursty] = [windowsOf(started("steady")), windowsOf(started("bursty"))];
   for (const windows of [steady, bursty]) expect(windows.reduce((a, b) => a + b) / 600 / 400).toBeCloseTo(1, 0);
   expect([Math.min(...steady) >= 379, Math.min(...bursty), Math.max(...bursty) > 1_300]).toEqual([true, 0, true]);
@@ -23,7 +23,7 @@ it.each<[FlowFault | undefined, string[]]>([
   ["exporter_unreachable", ["queueSize"]],
   ["exporter_rejected", ["failed"]],
   ["filter_drops_all", []],
-])("with the fault %s, only these move: %j", (fault, moving) => {
+])("with the fault %s, the only nonzero exporter counters are %j", (fault, moving) => {
   const [exporter] = started("steady", fault).sample(10_000)?.exporters ?? [];
   expect((["sent", "failed", "queueSize"] as const).filter((key) => exporter?.[key] !== 0)).toEqual(moving);
 });

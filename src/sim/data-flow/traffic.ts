@@ -1,10 +1,12 @@
-/** The telemetry that one simulated collector moves. It has no clock: callers pass times that never decrease. */
+/**
+ * Simulates the telemetry that passes through one collector. It has no clock: callers pass times that never decrease.
+ */
 import { measure, type Baseline, type TimedReading } from "../../domain/data-flow/meter.ts";
 import { FLOW_TIMING, type FlowSample, type Signal } from "../../domain/data-flow/summary.ts";
 import { draw } from "../draw.ts";
 
 export const TRAFFIC_PATTERNS = ["steady", "bursty", "idle"] as const;
-/** `perSecond`: items, on average. They pass from the receiver `otlp` to `exporter`. */
+/** `perSecond` is the average number of items that pass from the receiver `otlp` to `exporter`. */
 export type TrafficSpec = {
   pattern: (typeof TRAFFIC_PATTERNS)[number];
   perSecond: number;
@@ -15,13 +17,16 @@ export type TrafficSpec = {
 export const FLOW_FAULTS = ["exporter_unreachable", "exporter_rejected", "filter_drops_all"] as const;
 export type FlowFault = (typeof FLOW_FAULTS)[number];
 
-/** The rate is constant within a slot. It is no multiple of a report interval, so that bursts straddle windows. */
+/**
+ * The rate is constant within a slot. The slot length is not a multiple of a report interval, so that bursts straddle
+ * windows.
+ */
 const SLOT_MS = 7_000;
 const BURST_SHARE = 0.3;
 const BATCH_MS = 200;
 const RECORDS_PER_REQUEST = 20;
 const QUEUE_CAPACITY = 1_000;
-/** A backend that is back takes this many times the average rate. */
+/** After an outage, the backend accepts this multiple of the average rate. */
 const DRAIN_FACTOR = 20;
 const MIB = 1024 ** 2;
 

@@ -1,4 +1,4 @@
-/** Asks `admit` about the pending hosts of a rollout: for the next offers, and for `explain`. */
+/** Runs `admit` on a rollout's pending hosts, to choose the next offers and to answer `explain`. */
 import {
   admit,
   afterOffer,
@@ -21,12 +21,14 @@ import { findWaitingHosts, readWaitingHosts, type Search, type WaitingHost } fro
 
 export type Setting = { row: RolloutRow; blockers: readonly Blocker[]; queue: QueueFacts; now: Date };
 export type Admitted = {
-  /** Whether their builds fit the offer is checked with the facts that `readCandidates` adds. */
+  /**
+   * The admitted hosts. Whether their builds fit the offer is checked later, with the facts that `readCandidates` adds.
+   */
   hosts: { host: string; facts: AdmissionFacts }[];
   /** Hosts that were planned as new, but carry traffic. They belong in the queue that takes slots. */
   adopted: string[];
   waits: (Wait & { host: string })[];
-  /** After the offers to `hosts`. */
+  /** The queue's state once `hosts` have received their offers. */
   queue: QueueFacts;
 };
 
@@ -71,7 +73,7 @@ const factsOf = (host: WaitingHost, { row, blockers, queue, now }: Setting): Adm
   queue,
 });
 
-/** The answer for each of these hosts whose attempt is pending, or whose offer has not been sent. */
+/** The result of `admit` for each of these hosts whose attempt is pending, or whose offer has not been sent. */
 export async function readAdmissions(
   db: Db,
   row: RolloutRow,

@@ -1,4 +1,4 @@
-/** Reads what the other hosts of a rollout and its fleet mean for the next offer. */
+/** Reads the facts about a rollout and its fleet that can delay any host's next offer, such as slots and spacing. */
 import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
 import { blocker, blockersOf } from "../../domain/rollout/blockers.ts";
 import type { GateVerdict } from "../../domain/rollout/verdict.ts";
@@ -41,7 +41,7 @@ export async function readQueueFacts(
 async function readEvidence(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
   if (row.kind === "change") return checkUpdatedHosts(db, row, now);
   const verdict = await readCatchUpFlowGate(db, row);
-  // A check that is still running takes a slot, as in a wave.
+  // Only a hold stops offers here. A data flow check that is still running already occupies a slot, as in a wave.
   return verdict.is === "hold" ? verdict : PASS;
 }
 
@@ -54,7 +54,7 @@ async function readTrafficFacts(db: Db, row: RolloutRow): Promise<Pick<QueueFact
   };
 }
 
-/** A rollback does not wait for updates, which may be stuck. */
+/** The failure domains with an attempt in flight. A rollback ignores forward attempts, which may be stuck. */
 async function readBusyDomains(db: Db, { fleet }: RolloutRow, direction: Direction): Promise<string[]> {
   const { rows } = await db.query<{ domain: string }>(
     `select distinct coalesce((select failure_domain from wanted where host = a.host), '') as domain from attempts a
@@ -81,7 +81,7 @@ async function readCatchUp(
     : { catchUpBlockers: blockersOf({ ...catchUp, kind: "catch_up" }), hasFirstTrial: catchUp.hasFirstTrial };
 }
 
-/** Tries the waves from the newest, and stops at the first host that is returning or can. */
+/** The latest wave with a connected host that is rolling back or ready to. Null if there is none. */
 async function readReturningWave(db: Db, { fleet, n }: RolloutRow): Promise<number | null> {
   const { rows } = await db.query<{ wave: number }>(
     `select wave from (select wave from attempt_counts

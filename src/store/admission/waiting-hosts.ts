@@ -13,16 +13,22 @@ import { ITS_TARGET, type WaveScope, hasAttemptInFlight } from "../rollout/count
 import type { RolloutRow } from "../rollout/rollouts.ts";
 
 export type WaitingHost = HostReadiness & { host: string; intent: Intent | null; direction: Direction };
-/** `isOrdered`: in the order of the offers, which costs a sort of the whole wave. */
+/** With `isOrdered`, hosts are returned in offer order, which requires sorting the entire wave. */
 export type Search = WaveScope & { intents: readonly Intent[]; limit: number; isOrdered: boolean };
 
-/** Found by name, because the updater reports the collector's UID some seconds after the collector has connected. */
+/**
+ * SQL for the collectors whose first install is in progress. They are matched by host name, because the updater reports
+ * the collector's UID some seconds after the collector has connected.
+ */
 const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.host
   join agents c on lower(c.host_name) = lower(u.host_name) and c.credential = u.credential
   where o.n is null and o.closed_at is null`;
 
 const REPORTS_EFFECTIVE_CONFIG = 0x4;
-/** Only then do flow reports decide whether a host has traffic. They may be those of the pod that it has replaced. */
+/**
+ * SQL condition: the collector does not report its effective configuration. Only then do data flow reports decide
+ * whether it has traffic, because they may come from a pod that it replaced.
+ */
 const HIDES_CONFIG = `c.capabilities & ${REPORTS_EFFECTIVE_CONFIG} = 0`;
 
 const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, a.intent, a.direction, a.wave, a.not_before,
@@ -30,7 +36,10 @@ const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, a.inte
   from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2`;
 const IS_PENDING = "a.finished_at is null and a.phase = 'pending'";
 
-/** The facts of the pending attempts `x`. `$3`: now. `$4`: the policy checks data flow. `$5`: it names a failure domain. */
+/**
+ * SQL for the facts of the attempts that `pending` selects. `$3` is the current time, `$4` is whether the policy checks
+ * data flow, and `$5` is whether it names a failure domain.
+ */
 const factsOf = (pending: string): string => `
   select x.host, x.intent, x.direction, x.wave, ${msOf("x.not_before")} as "notBeforeMs", c.connected as "isConnected",
       (select true from offers where host = x.host and closed_at is null) is true
@@ -70,7 +79,7 @@ type Row = Omit<WaitingHost, "flow"> & {
 
 /** The connected hosts that are due. `admit` would make the others wait, so they are not read. */
 export async function findWaitingHosts(db: Db, row: RolloutRow, at: Search, now: Date): Promise<WaitingHost[]> {
-  // Each case has its own text, so that PostgreSQL can keep its plan, and the wave narrows the index scan.
+  // Each case has its own SQL text, so that PostgreSQL can keep its plan, and the wave narrows the index scan.
   const inScope = `${ATTEMPTS} and ${IS_PENDING} and a.direction = $6 and ${at.k === null ? "$7::int is null" : "a.wave = $7"}
     and ${at.n > 0 ? "$8::text[] is not null" : "coalesce(a.intent, 'catch_up') = any($8)"}
     and coalesce(a.not_before <= $3, true)`;
@@ -87,14 +96,14 @@ export async function findWaitingHosts(db: Db, row: RolloutRow, at: Search, now:
   return rows.map((it) => withPolicy(it, row));
 }
 
-/** Those of these hosts that have a pending attempt. */
+/** Reads the facts of each of `hosts` that has a pending attempt. */
 export async function readWaitingHosts(
   db: Db,
   row: RolloutRow,
   hosts: readonly string[],
   now: Date,
 ): Promise<WaitingHost[]> {
-  // `is true` rules out the indexes of open attempts, which have every host of the rollout.
+  // `is true` keeps PostgreSQL off the partial indexes of open attempts, where it would scan the entire rollout.
   const { rows } = await db.query<Row>(
     factsOf(`${ATTEMPTS} and a.host = any($6::uuid[]) and (${IS_PENDING}) is true`),
     [...parametersOf(row, now), hosts],

@@ -22,7 +22,7 @@ export type CommandTarget = {
   /** The phase of the host's current attempt, or null. */
   phase: string | null;
   offer: string | null;
-  /** Components of the configuration that a resync would send, and that its collector does not have. */
+  /** The components that the collector lacks for the configuration that a resync would send. */
   missing: string[] | null;
 };
 
@@ -133,8 +133,8 @@ export async function giveUpCommand(db: Db, id: string, now: Date): Promise<bool
 export type FailedResync = { uid: string; config: Buffer; body: Buffer };
 
 /**
- * Reverts, as a rollout would, those of these agents that rejected a resynced configuration, ran another one from
- * Myriarch before, and have no other change in progress.
+ * Locks the agents in `uids` that rejected a resynced configuration, previously ran another one from Myriarch, and have
+ * no open offer. Returns that previous configuration, so that the caller can revert to it.
  */
 export async function lockFailedResyncs(tx: Db, uids: readonly string[]): Promise<FailedResync[]> {
   if (uids.length === 0) return [];

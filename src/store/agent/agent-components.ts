@@ -4,10 +4,12 @@ import { jsonb } from "../jsonb.ts";
 
 export type ComponentSet = { credential: string; hash: Buffer; components: unknown; names: readonly string[] };
 
-/** Builds are few. An agent that makes up hashes fills no disk: beyond this many of a credential none is kept. */
+/**
+ * The most sets stored per credential. Real builds are few, and an agent that invents hashes must not fill the disk.
+ */
 const MAX_SETS = 1_000;
 
-/** Keeps these; a set that is known already stays as it is. */
+/** Stores the set, unless it already exists or its credential has reached `MAX_SETS`. */
 export async function putComponentSet(db: Db, it: ComponentSet, now: Date): Promise<void> {
   await db.query(
     `insert into component_sets (credential, hash, components, names, seen_at)
@@ -49,7 +51,7 @@ export async function readMissing(db: Db, pairings: readonly Pairing[]): Promise
   return new Map(rows.map(({ missing, ...pairing }) => [pairingKey(pairing), missing]));
 }
 
-/** Names of the components of these builds, by `pairingKey` without the configuration. */
+/** Names of the components of these builds, keyed by `buildKey`. */
 export async function readComponentNames(
   db: Db,
   builds: readonly Omit<Pairing, "config">[],

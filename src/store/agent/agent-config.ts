@@ -13,8 +13,8 @@ export const lockAgents = (tx: Db, uids: readonly string[]): Promise<unknown> =>
   tx.query("select 1 from agents where uid = any($1::uuid[]) order by uid for update", [uids]);
 
 /**
- * The updaters of these collectors may replace their configuration now. Until the next one is sent, state and drift follow
- * the hash that each reports. The caller has locked them.
+ * Clears the sent configuration of these collectors, because their updaters may now replace it. Until the next one is
+ * sent, state and drift use the hash that each collector reports. The caller must have locked the agents.
  */
 export async function forgetConfigsSent(tx: Db, collectors: readonly string[]): Promise<void> {
   await tx.query(
@@ -47,7 +47,10 @@ export async function noteConfigsSent(tx: Db, sent: readonly SentConfig[], now: 
   );
 }
 
-/** A set of packages that is sent for the first time, and the older statuses of that set that would pass for its answer. */
+/**
+ * A package offer that is sent for the first time. `stale` lists the statuses to clear, because an older report for the
+ * same hash could be mistaken for the response.
+ */
 export type NewPackageOffer = { recipient: string; packagesHash: string; stale: readonly string[] };
 
 export async function forgetPackageStatuses(tx: Db, offers: readonly NewPackageOffer[]): Promise<void> {
@@ -73,7 +76,7 @@ export type DriftCase = {
   isAcknowledged: boolean;
 };
 
-/** Locks at most `limit` of them until the transaction ends; other processes take others. */
+/** Locks up to `limit` agents that are due for a drift check, skipping any that another process has locked. */
 export async function lockDriftDue(tx: Db, limit: number): Promise<DriftCase[]> {
   const { rows } = await tx.query<DriftCase>(
     `select d.uid, d.effective_config as effective, d.reference as of, c.body,
@@ -99,7 +102,7 @@ export async function requeueDrifted(db: Db): Promise<void> {
 
 export type DriftVerdict = { uid: string; of: Buffer | null; paths: string[] | null };
 
-/** Writes verdicts. Returns the agents whose drift is another one than before. */
+/** Stores the results of drift checks. Returns the UIDs of the agents whose drift changed. */
 export async function writeDrift(tx: Db, verdicts: readonly DriftVerdict[]): Promise<string[]> {
   const { rows } = await tx.query<{ uid: string; changed: boolean }>(
     `update agents a set drift_due = false, drift = v.paths, drift_of = v.of

@@ -21,7 +21,7 @@ export type AgentView = {
   kindReason: string;
   /** Null unless the agent is watched and connected. */
   watchedGroup: string | null;
-  /** It reports its health at all. */
+  /** Whether the agent has the ReportsHealth capability. */
   reportsHealth: boolean;
   hostName: string;
   serviceName: string;
@@ -43,10 +43,10 @@ export type AgentView = {
   sentBy: "offer" | "resync" | "take_back" | null;
   failedHash: string | null;
   failedError: string;
-  /** Null if not checked. */
+  /** The configuration paths that have drifted. Null if drift was not checked. */
   drift: string[] | null;
   driftOf: string | null;
-  /** Components that the desired configuration needs and the build lacks. Null: unknown. */
+  /** Components that the desired configuration needs and the build lacks. Null if unknown. */
   missing: string[] | null;
   pipelines: string[] | null;
   expectedPipelines: string[] | null;
@@ -57,12 +57,12 @@ export type AgentView = {
   package: { status: string; version: string; offeredVersion: string; error: string } | null;
   fleet: string | null;
   fleetReason: string;
-  /** A planning has seen it. */
+  /** Whether the planner has processed this agent. */
   isPlanned: boolean;
   wantedVersion: string | null;
   wantedConfig: string | null;
   renderError: string | null;
-  /** Why the planner leaves it as it is; null: nothing keeps it from moving. */
+  /** Why the planner leaves the host unchanged. Null if nothing prevents an update. */
   leftCode: string | null;
   leftNote: string;
   offer: {
@@ -80,7 +80,7 @@ export type AgentView = {
   updaterConnected: boolean | null;
   /** An updater whose host has no collector yet. */
   lacksCollector: boolean;
-  /** Null: none has been decided. */
+  /** The first collector install on this updater's host. Null if none was planned. */
   firstInstall: FirstInstall | null;
   /** The updater version of the agent itself, or of this collector's linked updater. */
   updaterVersion: string | null;
@@ -88,7 +88,7 @@ export type AgentView = {
   token: string | null;
   hostCredential: string | null;
   refusal: Refusal | null;
-  /** Set while the host is not delivering. `report`: the latest one that shows it, encoded. */
+  /** Set while the host is not delivering. `report` is the latest data flow report that shows the stall, encoded. */
   stall: { sinceMs: number; report: string | null } | null;
   /** Set while the host has no traffic. */
   silence: Silence | null;
@@ -118,12 +118,12 @@ export type AgentFilter = {
   watchedGroup?: string | undefined;
   view?: AgentGroup | undefined;
   perHost?: boolean | undefined;
-  /** The last row of the page before. */
+  /** The last row of the previous page. */
   after?: { hostName: string; uid: string } | undefined;
   limit: number;
 };
 
-/** `w`: what a collector should have. `i`: the first install of an updater's host. */
+/** Joins each agent with a collector's desired state (`w`), or the first install on an updater's host (`i`). */
 const PLANNED = "agents a left join wanted w on w.host = a.uid left join first_installs i on i.updater = a.uid";
 const FLEET = "coalesce(w.fleet, i.fleet)";
 const LACKS_COLLECTOR = `(a.kind = 'updater' and (i.updater is not null
@@ -137,7 +137,7 @@ const reportedBy = (alias: string, program: HostProgram): string =>
   `nullif(${alias}.${program === "updater" ? "version" : `attributes->>'${SUPERVISOR_VERSION_ATTRIBUTE}'`}, '')`;
 const shownVersion = (program: HostProgram): string =>
   `case when a.kind = 'updater' then ${reportedBy("a", program)} when u.link = 'linked' then ${reportedBy("u", program)} end`;
-/** The same without the join of `u`, which counts do not have. */
+/** Like `shownVersion`, but with a subquery, because the count queries do not join `u`. */
 const filteredVersion = (program: HostProgram): string =>
   `coalesce(case a.kind when 'updater' then ${reportedBy("a", program)} else (select ${reportedBy("m", program)} from agents m
     where m.collector_uid = a.uid and m.kind = 'updater' and m.link = 'linked' order by m.last_seen_at desc limit 1) end, 'unknown')`;
@@ -203,7 +203,7 @@ const GROUPS: Record<AgentGroup, string> = {
   drifted: "cardinality(a.drift) > 0",
 };
 
-/** Leaves out the agent that the host's other agent represents. Both conditions are anti-joins. */
+/** Lists each host once, by omitting one agent of each linked collector and updater. Both conditions are anti-joins. */
 const PER_HOST = `not exists (select from agents m where m.uid = a.collector_uid and a.link = 'linked'
     and (i.updater is null or m.connected))
   and not exists (select from first_installs f join agents m on m.uid = f.updater

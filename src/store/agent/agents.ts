@@ -14,7 +14,10 @@ import { jsonb } from "../jsonb.ts";
 import { isListening } from "../listen.ts";
 import { agentKind } from "./agent-kind.ts";
 
-/** One agent as memory and row both hold it. The effective configuration is written apart: it is not kept in memory. */
+/**
+ * An agent's state, both in memory and in its row. The effective configuration is passed separately, because it is not
+ * kept in memory.
+ */
 export type AgentRecord = {
   uid: string;
   kind: AgentKind;
@@ -22,13 +25,15 @@ export type AgentRecord = {
   /** `token:<enrollment token id>` */
   credential: string;
   credentialLabels: Record<string, string>;
-  /** Set if the host has its own credential, which it got for that token. */
+  /** Set if the host has exchanged the enrollment token for its own credential. */
   hostCredential?: string | null;
   hostName: string;
   serviceName: string;
-  /** As semver, without `v`, whenever it is semver. */
+  /** The reported version. A semantic version is stored without its leading `v`. */
   version: string;
-  /** What its supervisor read from the binary at its start; null if that report was missed. */
+  /**
+   * The name and version that the supervisor read from the collector binary at startup. Null if that report was missed.
+   */
   startupIdentity: BuildIdentity | null;
   os: string;
   arch: string;
@@ -48,24 +53,24 @@ export type AgentRecord = {
   remoteConfigHash: Buffer | null;
   remoteConfigStatus: number;
   remoteConfigError: string;
-  /** Reported APPLIED last. */
+  /** The last configuration that the agent reported as APPLIED. */
   appliedConfigHash: Buffer | null;
-  /** Reported FAILED last; null again once it was sent or applied again. */
+  /** The last configuration that the agent reported as FAILED. Cleared when that configuration is resent or applied. */
   failedConfigHash: Buffer | null;
   failedConfigError: string;
   failedConfigAt: Date | null;
   /** The hash of the build's available components. */
   componentsHash: Buffer | null;
-  /** In the health report of a collector; null: not known. */
+  /** The pipelines in a collector's health report. Null if unknown. */
   pipelines: string[] | null;
-  /** Its effective configuration has a pipeline that receives data. */
+  /** Whether the effective configuration has a pipeline that receives data. */
   receivesData?: boolean;
   /** The fingerprint of a watched collector's configuration. */
   watchedConfig?: string | null;
   collectorUid: string | null;
   updateAttempt: unknown;
   packageStatus: unknown;
-  /** Only when read: the process that held its connection last, if it lives. */
+  /** The replica that last had the agent's connection, or null if that replica is dead. Set only by `loadAgents`. */
   replica?: string | null;
 };
 export type AgentWrite = { record: AgentRecord; effectiveConfig: Buffer | null };
@@ -82,7 +87,7 @@ const COLUMNS = `uid, ${agentKind("a")} as kind, kind_reason as "kindReason", wa
   pipelines, receives_data as "receivesData", startup_identity as "startupIdentity", host_credential as "hostCredential",
   collector_uid as "collectorUid", update_attempt as "updateAttempt", package_status as "packageStatus", replica`;
 
-/** The rows of these agents that exist. `self` is the replica that asks. */
+/** Loads the rows of these agents, skipping unknown UIDs. `self` is the calling replica. */
 export async function loadAgents(db: Db, uids: readonly string[], self: string): Promise<Map<string, AgentRecord>> {
   const { rows } = await db.query<Omit<AgentRecord, "sequenceNum"> & { sequenceNum: string }>(
     `select ${COLUMNS} from unnest((select $1::uuid[])) as k(key) join agents a on a.uid = k.key`,
@@ -109,7 +114,7 @@ async function deadReplicas(db: Db, replicas: ReadonlySet<string>): Promise<Set<
   return new Set(rows.map(({ id }) => id));
 }
 
-/** What a text column cannot hold becomes U+FFFD, as in `jsonb`. */
+/** Replaces NUL and lone surrogates, which a text column cannot store, with U+FFFD, as `jsonb` does. */
 export const text = (value: string): string => value.replaceAll("\0", "\uFFFD").toWellFormed();
 const json = (value: unknown): string | null => (value === null || value === undefined ? null : jsonb(value));
 /** Clamps to the maximum of a signed bigint column. */
@@ -158,7 +163,7 @@ const WRITTEN: readonly Column[] = [
   ["package_status", "jsonb", ({ record }) => json(record.packageStatus)],
   ["effective_config", "bytea", ({ effectiveConfig }) => effectiveConfig],
 ];
-/** Arrays go as JSON: of an array of arrays the database would make one. */
+/** Array columns are sent as JSON, because `unnest` would flatten an array of arrays. */
 const ARRAYS: Readonly<Record<string, string>> = {
   unhealthy_components: "array(select jsonb_array_elements_text(r.unhealthy_components::jsonb))",
   pipelines: `case when r.pipelines is null then null
@@ -191,10 +196,10 @@ const UPSERT = (() => {
       or excluded.last_seen_at >= agents.last_seen_at`;
 })();
 
-/** Writes these agents as they are in memory of process `replica`. Afterwards each has a row. */
+/** Upserts these agents from the in-memory state of `replica`. */
 export async function writeAgents(db: Db, writes: readonly AgentWrite[], replica: string, now: Date): Promise<void> {
   if (writes.length === 0) return;
-  // One order everywhere: two processes that write the same agents wait for each other and never deadlock.
+  // Always lock rows in UID order, so that two processes that write the same agents cannot deadlock.
   const ordered = writes.toSorted((a, b) => (a.record.uid < b.record.uid ? -1 : 1));
   await db.query(UPSERT, [...WRITTEN.map(([, , of]) => ordered.map(of)), replica, now]);
 }
@@ -244,7 +249,7 @@ const statusOf = (record: AgentRecord, at: number | undefined) => ({
   package: record.packageStatus,
 });
 
-/** Names the changed hosts to workers and event streams when the transaction commits. */
+/** Notifies workers and event streams of the changed hosts when the transaction commits. */
 export async function notifyAgentChanges(db: Db, changes: readonly AgentChange[]): Promise<void> {
   const payloads = changes.flatMap(agentChangePayloads);
   if (payloads.length > 0)
@@ -260,7 +265,7 @@ export async function existingAgents(tx: Db, uids: readonly string[]): Promise<s
   return rows.map((row) => row.uid);
 }
 
-/** `health`: the latest report, when it differs from the row's in times only. */
+/** A heartbeat. `health` is the latest health report, if it differs from the stored one only in its timestamps. */
 export type Beat = { uid: string; seenAt: Date; sequenceNum: bigint; health: Buffer | null };
 
 /**
@@ -296,7 +301,7 @@ const arrayText = (values: readonly (string | number | bigint)[]): string => `{$
 async function writeHealth(db: Db, beats: readonly Beat[]): Promise<void> {
   const reports = beats.flatMap(({ uid, health }) => (health === null ? [] : [{ uid, health }]));
   if (reports.length === 0) return;
-  // One binary value cut by the database: as elements of an array they would be sent as hexadecimal text.
+  // Send one binary value and split it in SQL. Array elements would be sent as hexadecimal text, twice the size.
   await db.query(
     `update agents a set health = substring($2::bytea from b.at for b.size)
      from unnest($1::uuid[], $3::int[], $4::int[]) as b(uid, at, size) where a.uid = b.uid`,
@@ -328,7 +333,7 @@ export async function markSilent(db: Db, before: Date, now: Date): Promise<strin
   return rows.map((row) => row.host);
 }
 
-/** When the connected agent that has been silent longest was last heard. It scans the table too. */
+/** The oldest `last_seen_at` of any connected agent. Like `markSilent`, it scans the table. */
 export async function readOldestContact(db: Db): Promise<Date | null> {
   const { rows } = await db.query<{ at: Date | null }>("select min(last_seen_at) as at from agents where connected");
   return rows[0]?.at ?? null;
@@ -345,7 +350,10 @@ const LINK_LOCK = 7_319_045;
  */
 export const lockLinks = (tx: Db): Promise<unknown> => tx.query("select pg_advisory_xact_lock($1)", [LINK_LOCK]);
 
-/** Applies the linking rule to every pair in which one of these agents is a part. Returns what changed. */
+/**
+ * Reevaluates every link between an updater and a collector that involves one of these agents. Returns the changed
+ * links.
+ */
 export async function relink(db: Db, uids: readonly string[]): Promise<LinkChange[]> {
   const { rows } = await db.query<{
     updater: string;

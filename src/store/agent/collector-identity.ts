@@ -1,4 +1,7 @@
-/** Keeps `service_name` and `version` of a collector's row true when its configuration overrides what it reports. */
+/**
+ * Keeps a collector's actual `service_name` and `version` in its row when its configuration overrides the reported
+ * values.
+ */
 import {
   identityOf,
   identitySetBy,
@@ -12,7 +15,10 @@ import { jsonb } from "../jsonb.ts";
 
 const STORED = "jsonb_build_object('service.name', a.service_name, 'service.version', a.version)";
 
-/** SQL for the attributes of agent `a` as selectors and templates see them: a blueprint must not move a host between fleets. */
+/**
+ * SQL for the attributes of agent `a` as selectors and templates see them. Identity overrides are undone, so that a
+ * blueprint cannot move a host between fleets.
+ */
 export const ACTUAL_ATTRIBUTES = `case when a.configured_identity is null then a.attributes else a.attributes ||
   (select jsonb_object_agg(key, value->'actual') from jsonb_each(a.configured_identity)) end`;
 
@@ -33,7 +39,10 @@ type Row = Pick<IdentityFacts, "configured" | "startup" | "updater" | "fleetDist
   configs: Buffer[];
 };
 
-/** Call in the transaction that wrote the reports. `previous`: `readIdentities` before it, for those with a new description. */
+/**
+ * Call in the transaction that wrote the reports. `previous` is the result of `readIdentities` before that write, for
+ * the agents that sent a new description.
+ */
 export async function correctIdentities(
   tx: Db,
   uids: readonly string[],

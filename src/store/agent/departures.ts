@@ -7,7 +7,7 @@ import { jsonb } from "../jsonb.ts";
 
 /** SQL: the collector with this UID has left. */
 export const hasDeparted = (host: string): string => `${host} in (select host from departures)`;
-/** SQL: it has neither left nor been deleted. */
+/** SQL: the collector with this UID has neither left nor been deleted. */
 export const isPresent = (host: string): string =>
   `((select uid from agents where uid = ${host}) is not null and not ${hasDeparted(host)})`;
 
@@ -23,7 +23,7 @@ export const hasSaidGoodbye = (
 export const hasCollectorSaidGoodbye = (host: string): string =>
   `(select e.detail = '${GOODBYE}' from agent_connections e where e.uid = ${host} order by e.at desc limit 1) is true`;
 
-/** Undefined: the host has not left. */
+/** When the host left, and when it will be forgotten. Undefined if it has not left. */
 export async function readDeparture(db: Db, host: string): Promise<{ at: Date; forgetAt: Date | null } | undefined> {
   const { rows } = await db.query<{ at: Date; forgetAt: Date | null }>(
     `select d.at, d.at + f.forget_after_ms * interval '1 ms' as "forgetAt" from ${DEPARTED} where d.host = $1 and not c.connected`,
@@ -45,7 +45,7 @@ export async function writeForgetAfter(tx: Db, fleets: readonly { fleet: string;
   );
 }
 
-/** Undefined: no fleet is ephemeral. */
+/** Undefined if no fleet is ephemeral and no departure is recorded. */
 export async function isAnyAgentConnected(db: Db): Promise<boolean | undefined> {
   const { rows } = await db.query<{ any: boolean }>(
     `select exists (select from agents where connected) as any
@@ -57,8 +57,8 @@ export async function isAnyAgentConnected(db: Db): Promise<boolean | undefined> 
 export type FleetHost = { fleet: string; host: string };
 
 /**
- * Ephemeral hosts that are offline and not known to have left. An executor's job may have stopped a collector itself,
- * and a host whose credential has ended was cut off.
+ * Ephemeral hosts that are offline and not known to have left. Excludes hosts that may be offline for another reason:
+ * an executor job may have stopped the collector, or the server may be refusing its credential.
  */
 export async function readAbsences(db: Db): Promise<(FleetHost & Absence)[]> {
   const { rows } = await db.query<FleetHost & Absence>(
@@ -75,7 +75,7 @@ export async function readAbsences(db: Db): Promise<(FleetHost & Absence)[]> {
   return rows;
 }
 
-/** Returns those that are still offline and were not recorded before. */
+/** Records the departure of each host that is still offline. Returns the newly recorded hosts. */
 export async function recordDepartures(tx: Db, hosts: readonly string[], now: Date): Promise<string[]> {
   const { rows } = await tx.query<{ host: string }>(
     `insert into departures (host, at) select c.uid, $2 from agents c where c.uid = any($1::uuid[]) and not ${IS_CONNECTED}
@@ -88,7 +88,7 @@ export async function recordDepartures(tx: Db, hosts: readonly string[], now: Da
 const DEPARTED =
   "departures d join agents c on c.uid = d.host left join wanted w on w.host = d.host left join fleets f on f.name = w.fleet";
 
-/** Hosts that have reconnected, or whose fleet now expects them to. */
+/** Departed hosts that have reconnected, or whose fleet is no longer ephemeral. */
 export async function readReturned(db: Db): Promise<{ fleet: string | null; host: string }[]> {
   const { rows } = await db.query<{ fleet: string | null; host: string }>(
     `select w.fleet, d.host from ${DEPARTED} where ${IS_CONNECTED} or w.fleet is not null and f.forget_after_ms is null`,
@@ -100,7 +100,7 @@ export async function clearDepartures(tx: Db, hosts: readonly string[]): Promise
   await tx.query("delete from departures where host = any($1::uuid[])", [hosts]);
 }
 
-/** A host whose fleet was removed from Git is due at once. */
+/** Departed hosts that are due to be forgotten. A host whose fleet was removed from Git is due immediately. */
 export async function readExpired(db: Db, now: Date, limit: number): Promise<string[]> {
   const { rows } = await db.query<{ host: string }>(
     `select d.host from ${DEPARTED}

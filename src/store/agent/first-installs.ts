@@ -30,7 +30,7 @@ export type NewHost = UpdaterAgent &
 /** The key of the advisory lock for first-install decisions. */
 const LOCK = 7_319_048;
 
-/** False: another transaction decides first installs now. */
+/** Returns false if another transaction is already deciding first installs. */
 export async function tryLockFirstInstalls(tx: Db): Promise<boolean> {
   const { rows } = await tx.query<{ locked: boolean }>("select pg_try_advisory_xact_lock($1) as locked", [LOCK]);
   return rows[0]?.locked === true;
@@ -55,8 +55,8 @@ export const hasNewHosts = async (db: Db): Promise<boolean> =>
   (await db.query(`select from (${NEW_HOSTS}) due limit 1`)).rowCount === 1;
 
 /**
- * Updaters whose first install is under way or due, the first to connect first. A collector that the updater did not install
- * is left to rollouts, unless it has been offline for five minutes while its updater was connected.
+ * Updaters whose first install is in progress or due, in order of their first connection. A collector that the updater
+ * did not install is left to rollouts, unless it has been offline for five minutes while its updater was connected.
  */
 export async function readNewHosts(db: Db): Promise<NewHost[]> {
   const { rows } = await db.query<NewHost>(
@@ -80,7 +80,7 @@ export async function readNewHosts(db: Db): Promise<NewHost[]> {
   return rows;
 }
 
-/** Connected collectors with one of these host names, whatever its case. */
+/** Connected collectors with one of these host names, compared case-insensitively. */
 export async function readLiveNamesakes(db: Db, hostNames: readonly string[]): Promise<FleetAgent[]> {
   const { rows } = await db.query<FleetAgent>(
     `select ${agentColumns("c")} from agents c
@@ -96,7 +96,10 @@ export type FleetRows = Omit<FleetFacts, "desired" | "executor" | "isCompared"> 
   seenChoice: string | null;
 };
 
-/** What the planner and the rollouts have written of these fleets, as of one instant. A fleet never planned is absent. */
+/**
+ * Reads the planner and rollout state of these fleets in one consistent query. Fleets that were never planned are
+ * absent.
+ */
 export async function readFleetFacts(db: Db, names: readonly string[]): Promise<Map<string, FleetRows>> {
   const { rows } = await db.query<FleetRows>(
     `select f.name, f.seen_commit as "seenCommit", f.seen_choice::text as "seenChoice", f.change_key as "changeKey",
@@ -156,7 +159,7 @@ export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, n
   await notify(tx, CHANNELS.agents);
 }
 
-/** The first install that put this version on the collector's host; null: none did. */
+/** The first install that put this version on the collector's host, or null if there was none. */
 export async function readFirstInstalled(
   db: Db,
   collector: string,

@@ -6,9 +6,9 @@ import { endAttemptInFlight, endTargetsOf } from "../plan/stray-targets.ts";
 export type Deletion = { hostName: string; outcome: "deleted" | "in_flight" };
 
 /**
- * Removes an agent; whichever process holds its connection ends it. Its targets end as `cancelled` in the same transaction,
- * and so does the attempt that a deleted updater was running. `in_flight`: its host may still be working on an attempt,
- * and nothing was deleted. Undefined: there is no such agent.
+ * Deletes an agent, and notifies the replica that has its connection to close it. Its targets end as `cancelled` in the
+ * same transaction, and so does the attempt that a deleted updater was running. Without `force`, deletes nothing and
+ * returns `in_flight` if the host may still be working on an attempt. Returns undefined if the agent does not exist.
  */
 export async function deleteAgent(
   tx: Db,
@@ -41,7 +41,10 @@ async function readName(tx: Db, uid: string, lock: "" | "for update" = "") {
 }
 
 type Flight = {
-  /** The collector or an updater of it is connected, or an executor's job has the host. A collector is down during a swap. */
+  /**
+   * Whether the collector or its updater is connected, or an executor job is running for the host. The collector alone
+   * is not enough, because it is down while its binary is replaced.
+   */
   isAlive: boolean;
   /** The attempt's open offer is addressed to the agent that is to be deleted. */
   isRecipient: boolean;
@@ -84,7 +87,10 @@ export async function forgetAway(db: Db, before: Date, limit: number, now: Date 
   return rowCount ?? 0;
 }
 
-/** Forgets ephemeral hosts that have left, with their updaters. Rollouts keep their records, and catch-up those of failures. */
+/**
+ * Forgets ephemeral hosts that have left, with their updaters. Rollouts keep their records of these hosts; catch-up
+ * keeps only the failures.
+ */
 export async function forgetDeparted(tx: Db, hosts: readonly string[], now: Date): Promise<void> {
   await endTargetsOf(tx, hosts, "the host left and was forgotten", now);
   await tx.query(

@@ -3,7 +3,7 @@ import { MAX_EXAMPLES, type WatchedReport } from "../../domain/api-schemas/watch
 import type { Db } from "../database.ts";
 import { isWatched, reportsHealth, watchedGroup } from "./agent-kind.ts";
 
-/** `sealed` and `attributes` are those of one of its hosts. */
+/** `sealed` (the encrypted effective configuration) and `attributes` come from the group's first example host. */
 export type GroupRow = {
   id: string;
   serviceName: string;

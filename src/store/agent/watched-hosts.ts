@@ -12,7 +12,10 @@ const identity = (a: string): string => `'uid', ${a}.uid, 'serviceName', ${a}.se
 const MAX_NAMESAKES = 50;
 const MAX_ROWS = 1_000;
 
-/** The watched hosts with each agent's host name, by the agent's index. Agents that have a row with that name are left out. */
+/**
+ * For each agent, the watched hosts with the same host name, keyed by the agent's index in `agents`. Skips agents that
+ * already have their own row with that name.
+ */
 export async function readNamesakes(
   db: Db,
   agents: readonly { uid: string; hostName: string }[],
@@ -45,7 +48,10 @@ export async function readSuccessions(db: Db): Promise<Succession[]> {
   return rows;
 }
 
-/** Moves the history of an offline watched host to its successor, and deletes it. False if either has changed since. */
+/**
+ * Moves the history of an offline watched host to its successor, and deletes it. Returns false if either row is locked
+ * or no longer qualifies.
+ */
 export async function mergeWatched(tx: Db, from: string, to: string): Promise<boolean> {
   const { rowCount } = await tx.query(
     `select from agents a where (uid = $1 and ${isWatched("a")} and not connected) or (uid = $2 and watched_since is null)

@@ -2,14 +2,14 @@
 import type { Db } from "../database.ts";
 
 export type CopyRow = {
-  /** `of`: disks of the node that are well. */
+  /** For each depot, `disks` is the number of its disks with a copy, and `of` the number of its healthy disks. */
   nodes: { node: string; disks: number; of: number; answering: boolean }[];
   staged: string[];
   /** When the stored replication state last changed. */
   since: Date | null;
 };
 
-/** By artifact id: nodes that have it, and hosts whose staging has it. */
+/** For each artifact ID, the depots that have a copy and the workers that have it staged. */
 export async function copiesOf(db: Db, ids: readonly string[]): Promise<Map<string, CopyRow>> {
   const { rows } = await db.query<CopyRow & { id: string }>(
     `select a.id,

@@ -8,7 +8,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 
-/** What the signature proved; kept with the artifact and shown. */
+/** The facts from a verified signature. They are stored with the artifact and shown to users. */
 export type VerificationRecord = {
   identity: string;
   issuer: string;
@@ -31,12 +31,12 @@ export type ArtifactRow = {
   checksum: string | null;
   verification: VerificationRecord | null;
   sourceUrl: string;
-  /** `removed`: it was verified once and depots keep it no longer; a fetch or an upload brings it back. */
+  /** A `removed` artifact was verified once, but has left the desired set. A fetch or an upload restores it. */
   state: "fetching" | "verified" | "failed" | "removed";
   errorCode: string | null;
   errorMessage: string | null;
   wanted: boolean;
-  /** The release is revoked and must not be offered. */
+  /** Non-null if the release is revoked, and so must not be offered. */
   revokedReason: string | null;
 };
 
@@ -46,7 +46,7 @@ const SELECT = `
     a.error_code as "errorCode", a.error_message as "errorMessage", a.wanted, case when r.revoked_at is not null then coalesce(r.revoked_reason, '') end as "revokedReason"
   from artifacts a left join releases r using (distribution, version)`;
 
-/** The artifact of a release for a platform as an agent reports it; undefined when none was ever asked for. */
+/** A release's artifact for `os` and `arch`, spelled as an agent reports them. Undefined if it was never requested. */
 export async function artifactFor(
   db: Db,
   distribution: string,
@@ -127,8 +127,8 @@ export async function artifactFetched(db: Db, id: string, files: FetchedFiles): 
 }
 
 /**
- * The artifact is verified and joins the wanted set: generation + 1 and the outbox row are in the same transaction.
- * Call it inside one. Returns whether anything changed.
+ * Marks the artifact as verified and adds it to the desired set. Call it inside a transaction, which also increments
+ * the generation and writes the outbox row. Returns whether anything changed.
  */
 export async function admitArtifact(tx: Db, id: string, verification: VerificationRecord, at: Date): Promise<boolean> {
   await tx.query("select set_config('myriarch.cause', $1, true)", [`artifact ${id}`]);
@@ -159,7 +159,7 @@ export async function artifactFailed(
 
 export type Readiness = {
   ready: boolean;
-  /** Final: it will not become ready by waiting. */
+  /** Set for a permanent failure, which waiting will not resolve. */
   failed?: { code: string; message: string };
   artifacts: {
     id: string | null;
@@ -169,7 +169,7 @@ export type Readiness = {
   }[];
   /** The lowest copy count among the artifacts. */
   copies: number;
-  /** min(minCopies, answering nodes), at least one. */
+  /** The required number of copies: min(minCopies, reachable depots), at least one. */
   want: number;
   /** Ready, but with fewer copies than `minCopies`. */
   degraded: boolean;
@@ -230,7 +230,7 @@ export async function existsSomewhere(db: Db, sha256: string): Promise<boolean> 
   return rows[0]?.there === true;
 }
 
-/** Wanted artifacts with these bytes. */
+/** The artifacts in the desired set that have this digest. */
 export async function artifactsWithDigest(db: Db, sha256: string): Promise<ArtifactRow[]> {
   return (await db.query<ArtifactRow>(`${SELECT} where a.wanted and a.sha256 = decode($1, 'hex')`, [sha256])).rows;
 }

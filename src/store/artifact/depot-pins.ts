@@ -12,7 +12,7 @@ const PINNING: readonly UserKind[] = ["pin", "installed", "before", "offer", "ro
 
 /**
  * `held`: desired digests of releases in use. `released`: digests that were once verified and are no longer desired.
- * They were dropped deliberately, through the one path that checks for users.
+ * They were dropped deliberately, by the only code path that checks whether a release is in use.
  */
 export async function readDepotPins(db: Db): Promise<Pins> {
   const users = await usersOfAll(db);

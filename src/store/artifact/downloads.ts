@@ -29,7 +29,7 @@ export async function readDownloadables(
   return requests.map((_, i) => found.get(i));
 }
 
-/** Nodes that have the bytes and answered last; those of them that did not answer come last, as a hope. */
+/** The depots that have a copy of the archive. Depots with a recorded error come last, as a last resort. */
 export async function downloadSources(db: Db, sha256: string): Promise<{ node: string; readUrl: string }[]> {
   const { rows } = await db.query<{ node: string; readUrl: string }>(
     `select d.node_id as node, d.read_url as "readUrl" from copies c join depots d using (node_id)

@@ -47,7 +47,7 @@ export async function assignSources(
   );
 }
 
-/** The versions of earlier checks stay. */
+/** Records a failed check, and keeps the versions that earlier checks found. */
 export async function discoveryFailed(
   db: Db,
   it: Pick<DiscoveryRow, "source" | "distributions" | "notBefore"> & { code: string; message: string },

@@ -7,7 +7,10 @@ import type { ReleaseName } from "./release-name.ts";
 
 export type PinChange = { changed: boolean; archives: number };
 
-/** The row of a release, locked until the transaction ends, so that it is not pinned and removed at once. */
+/**
+ * Locks the release's row until the transaction ends, so that it cannot be pinned and removed concurrently. Returns
+ * false if the release does not exist.
+ */
 export async function lockRelease(tx: Db, { distribution, version }: ReleaseName): Promise<boolean> {
   const { rowCount } = await tx.query("select from releases where distribution = $1 and version = $2 for update", [
     distribution,
@@ -17,8 +20,8 @@ export async function lockRelease(tx: Db, { distribution, version }: ReleaseName
 }
 
 /**
- * Pins a release until `until` (null: forever), replacing any earlier pin. Undefined: no such release. Call it inside a
- * transaction.
+ * Pins a release until `until` (null: forever), replacing any earlier pin. Returns undefined if the release does not
+ * exist. Call it inside a transaction.
  */
 export async function pinRelease(
   tx: Db,
@@ -60,7 +63,7 @@ export async function unpinRelease(
   return { changed, archives: await archivesOf(tx, it) };
 }
 
-/** Archives of it that depots keep. */
+/** The number of the release's archives in the desired set. */
 async function archivesOf(db: Db, { distribution, version }: ReleaseName): Promise<number> {
   const { rows } = await db.query<{ n: number }>(
     "select count(*)::int as n from artifacts where distribution = $1 and version = $2 and wanted",

@@ -23,7 +23,7 @@ export const USER_KINDS = [
  * rollback target of hosts. `pin`: a user pinned it.
  */
 export type UserKind = (typeof USER_KINDS)[number];
-/** `what` is for people: a fleet, `FLEET/N`, host names, who pinned it and why. */
+/** `what` is display text: a fleet, `FLEET/N`, host names, who pinned it and why. */
 export type ReleaseUser = { kind: UserKind; what: string };
 
 /** The current users of this release. */
@@ -43,7 +43,7 @@ export async function usersOfAll(db: Db): Promise<Map<string, ReleaseUser[]>> {
 
 export const releaseKey = ({ distribution, version }: ReleaseName): string => `${distribution} ${version}`;
 
-/** Hosts are named up to here, and counted beyond. */
+/** At most this many users of each kind are listed by name. The rest are only counted. */
 const NAMED = 5;
 
 async function read(db: Db, only: ReleaseName | null): Promise<(ReleaseName & ReleaseUser)[]> {

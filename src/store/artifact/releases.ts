@@ -19,16 +19,16 @@ import type { ReleaseName } from "./release-name.ts";
 
 export type ReleaseRow = ReleaseName & {
   revoked: HoldEntry | null;
-  /** `linux_amd64` and the like, of its archives that were asked for. */
+  /** The platforms for which an archive was requested, such as `linux_amd64`. */
   platforms: string[];
-  /** Collectors that report it. */
+  /** The number of collectors that report this release. */
   hosts: number;
 };
 export type RolloutName = { fleet: string; n: number };
-/** `held`: its open rollouts that were paused or resumed. */
+/** `held` lists the release's open rollouts, on which the `revoked` hold was set or cleared. */
 export type ReleaseChange = { changed: boolean; held: RolloutName[] };
 
-/** Every release that was ever asked for, the newest version of each distribution as the database sorts text. */
+/** Every release that was ever requested, sorted by distribution and then by version, newest first. */
 export async function listReleases(db: Db, only?: ReleaseName): Promise<ReleaseRow[]> {
   const { rows } = await db.query<ReleaseRow>(
     `select r.distribution, r.version, revoked_hold(r.distribution, r.version)->'revoked' as revoked,
@@ -81,7 +81,10 @@ export async function unrevokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry,
   return { changed, held };
 }
 
-/** The holds of every open rollout of the release, each under the locks that everybody takes: fleet, then rollout. */
+/**
+ * Applies `change` to the holds of each open rollout of the release. Takes the locks in the usual order: fleet, then
+ * rollout.
+ */
 async function changeHolds(
   tx: Db,
   { distribution, version }: ReleaseName,
@@ -95,7 +98,7 @@ async function changeHolds(
   for (const { fleet, n } of rows) {
     await lockFleet(tx, fleet);
     await changeRollout(tx, { fleet, n }, now, async (row) => {
-      if (isFinalState(row.state)) return; // it ended before its row was ours
+      if (isFinalState(row.state)) return; // the rollout ended before we got the lock
       await setHolds(tx, row, change(row.holds));
     });
   }
@@ -106,8 +109,8 @@ export type Deletion = { changed: boolean; archives: number; users: ReleaseUser[
 
 /**
  * Deletes a release from the depots, except archives that another release shares. Its verification records stay, so a
- * later fetch or upload must have the same bytes. Non-empty `users`: refused because it is in use. Undefined: no such
- * release. Call it inside a transaction.
+ * later fetch or upload must have the same bytes. If the release is in use, deletes nothing and returns its `users`.
+ * Returns undefined if it does not exist. Call it inside a transaction.
  */
 export async function deleteRelease(
   tx: Db,
@@ -118,7 +121,8 @@ export async function deleteRelease(
   if (!(await lockRelease(tx, it))) return undefined;
   // This lock prevents a new snapshot, and so new plans, between the check and the removal.
   await tx.query("select from gitops_state for share");
-  // an offer of it that is being opened ends first, and is seen below; a later one finds it removed (migration 0024)
+  // This lock waits for any transaction that is opening an offer of the release, so that `usersOf` sees that offer. A
+  // later one finds the artifact removed (migration 0024).
   await tx.query("select from artifacts where distribution = $1 and version = $2 order by id for update", [
     it.distribution,
     it.version,

@@ -38,7 +38,7 @@ export async function keptReleases(db: Db): Promise<KeptRelease[]> {
   return rows.map((row) => ({ ...row, users: users.get(releaseKey(row)) ?? [], pin: pinOf(row) }));
 }
 
-/** The same of one; undefined when depots keep nothing of it. */
+/** Like `keptReleases`, for one release. Undefined if none of its archives is in the desired set. */
 async function keptRelease(db: Db, it: ReleaseName): Promise<KeptRelease | undefined> {
   const row = (await db.query<Row>(FACTS, [it.distribution, it.version])).rows[0];
   return row && { ...row, users: await usersOf(db, it), pin: pinOf(row) };
@@ -70,8 +70,8 @@ const nameOf = ({ distribution, version }: ReleaseName): ReleaseName => ({ distr
 export type Removal = "deleted" | "needed" | "moved";
 
 /**
- * Removes one release that nothing needs any more: wanted set, generation and outbox in the caller's transaction. Reads
- * its facts again under the locks of pins and of Git's snapshot; `moved`: the wanted set changed since `generation`.
+ * Removes an unused release from the desired set, in the caller's transaction. First rereads its facts, under locks
+ * that block new pins and snapshots. Returns `moved` if the desired set has changed since `generation`.
  */
 export async function removeExpired(
   tx: Db,

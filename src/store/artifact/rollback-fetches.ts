@@ -25,7 +25,7 @@ export async function readRollbackFetches(
   return rows;
 }
 
-/** The first retry is scheduled already, in case the workflow never starts. */
+/** Records that a fetch was requested. Also schedules the first retry, in case the workflow never starts. */
 export async function noteAsked(db: Db, ref: ArtifactRef, at: Date): Promise<void> {
   await db.query(
     `insert into rollback_fetches (${KEY}, asked_at, progress_at, retry_at) values ($1, $2, $3, $4, $5, $5, $6)
@@ -34,7 +34,7 @@ export async function noteAsked(db: Db, ref: ArtifactRef, at: Date): Promise<voi
   );
 }
 
-/** Counts for every awaited fetch, because the others may be queued behind this one. */
+/** Records progress for all running fetches, because the others may be queued behind the one that progressed. */
 export async function noteProgress(db: Db, at: Date): Promise<void> {
   await db.query(
     `update rollback_fetches set progress_at = $1
@@ -51,7 +51,7 @@ export async function noteEnded(db: Db, ref: ArtifactRef, { isFinal }: { isFinal
   await notify(db, CHANNELS.artifacts, "rollback fetch");
 }
 
-/** The fetches whose retry is due. Schedules the retry after it. */
+/** Returns the fetches whose retry is due, and schedules their next retry. */
 export async function claimRetries(db: Db, now: Date): Promise<ArtifactRef[]> {
   const { rows } = await db.query<ArtifactRef>(
     `update rollback_fetches set retries = retries + 1,

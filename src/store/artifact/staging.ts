@@ -24,7 +24,10 @@ export const withStagingLock = <T>(
     work,
   );
 
-/** Runs `work` as the only writer of the partial upload of this digest; fails with `upload_busy` when there is one. */
+/**
+ * Runs `work` as the only writer of the partial upload of this digest; fails with `upload_busy` if there is another
+ * writer.
+ */
 export const withUploadLock = <T>(
   pool: Pool,
   { fileName, sha256 }: { fileName: string; sha256: string },
@@ -90,7 +93,7 @@ export async function stagedAt(db: Db, sha256: string, holder: string): Promise<
   return rows[0]?.path;
 }
 
-/** Holders of staged bytes that could go: those of releases that the last probe found everywhere often enough. */
+/** The host names of all workers that have a staged archive. */
 export async function stagingHolders(db: Db): Promise<string[]> {
   return (await db.query<{ holder: string }>("select distinct holder from staging order by holder")).rows.map(
     (row) => row.holder,
@@ -126,8 +129,8 @@ export async function releasable(
 }
 
 /**
- * Releases one digest if it still may be: generation and counts are read again in this transaction, and the generation
- * cannot move before it ends. Call it under the digest's staging lock. Whether the row is gone.
+ * Deletes a digest's staging row if it is still releasable, and returns whether it did. Rereads the generation and copy
+ * counts, and locks the generation until the transaction ends. Call it under the digest's staging lock.
  */
 export async function releaseStaged(
   tx: Db,
@@ -160,7 +163,7 @@ export async function unreplicated(db: Db, holder: string, minCopies: number): P
   return rows[0]?.n ?? 0;
 }
 
-/** Deletes an unreachable host's staging rows. When it returns, it removes the files that have no row. */
+/** Deletes an unreachable host's staging rows. If that host comes back, it deletes the files that have no row. */
 export async function abandonHolder(db: Db, holder: string): Promise<void> {
   await db.query("delete from staging where holder = $1", [holder]);
 }

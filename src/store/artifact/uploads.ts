@@ -20,7 +20,7 @@ import type { ReleaseName } from "./release-name.ts";
 export type ProvedFile = DescribedFile & { verification: VerificationRecord };
 export type Upload = ReleaseName & { id: string; files: ProvedFile[] };
 
-/** Untouched for so long it is over, and its bytes go. */
+/** An upload expires after this long without activity, and its files are deleted. */
 export const UPLOAD_KEPT_MS = 24 * 3_600_000;
 
 /** The same archives of the same release are the same upload, whoever sends them. */
@@ -44,7 +44,7 @@ export async function openUpload(db: Db, upload: Upload, by: string, now: Date):
   );
 }
 
-/** The upload, touched; undefined when it is finished, over, or was never opened. */
+/** Records activity on the upload and returns it. Undefined if it has finished, has expired or was never opened. */
 export async function touchUpload(db: Db, id: string, now: Date): Promise<Upload | undefined> {
   const { rows } = await db.query<Upload>(
     "update uploads set touched_at = $2 where id = $1 returning id, distribution, version, files",
@@ -53,7 +53,10 @@ export async function touchUpload(db: Db, id: string, now: Date): Promise<Upload
   return rows[0];
 }
 
-/** Archives of the release that were verified before, with other bytes than these. A release never changes. */
+/**
+ * The names of the release's previously verified archives whose digest differs from that in `files`. Releases are
+ * immutable.
+ */
 export async function changedFiles(
   db: Db,
   { distribution, version }: ReleaseName,
@@ -79,7 +82,7 @@ export async function unwantedOf(db: Db, digests: readonly string[]): Promise<Se
   return new Set(rows.map((row) => row.sha256));
 }
 
-/** Hosts whose staging has each of these digests, as rows say. */
+/** For each digest, the workers that have it staged, according to the database. */
 export async function stagingOf(db: Db, digests: readonly string[]): Promise<Map<string, string[]>> {
   const { rows } = await db.query<{ sha256: string; holders: string[] }>(
     `select encode(sha256, 'hex') as sha256, array_agg(holder order by holder) as holders from staging

@@ -17,7 +17,7 @@ import { jsonb } from "../jsonb.ts";
 type RolloutName = { fleet: string; n: number };
 export type AttemptKey = RolloutName & { host: string; attempt: number };
 export type CurrentAttempt = AttemptState & { host: string; attempt: number };
-/** Undefined: nothing happens to this attempt. */
+/** An event, or a function that picks one for each attempt. The function returns undefined to skip an attempt. */
 type EventOf = AttemptEvent | ((attempt: CurrentAttempt) => AttemptEvent | undefined);
 
 /**
@@ -43,7 +43,7 @@ export async function changeAttempts(
     host,
     { ...toColumns(patch), attempt: before.attempt, was: before.phase },
   ]);
-  // Without a join, for which PostgreSQL would expect a single open attempt (store/statistics).
+  // No join is used, because PostgreSQL would plan it for a single open attempt (see store/statistics).
   const { rows } = await tx.query<{ host: string }>(
     `update attempts a set (${COLUMN_LIST}) = (select ${COLUMN_LIST} from jsonb_populate_record(a, $4::jsonb -> a.host::text))
       where a.fleet = $1 and a.n = $2 and a.host = any($3::uuid[])
@@ -54,7 +54,7 @@ export async function changeAttempts(
   return rows.flatMap(({ host }) => changes.get(host)?.before ?? []);
 }
 
-/** The caller has written each target with this attempt's number. */
+/** Inserts attempts. The caller must already have written each target's row with the new attempt number. */
 export async function addAttempts(tx: Db, attempts: readonly (AttemptKey & AttemptPatch)[], now: Date): Promise<void> {
   if (attempts.length === 0) return;
   const records = attempts.map(({ fleet, n, host, attempt, ...given }) => ({
@@ -134,7 +134,7 @@ const COLUMNS: Record<keyof AttemptFields, string> = {
 const COLUMN_LIST = Object.values(COLUMNS).join(", ");
 const DEFAULTS: AttemptPatch = { error: "", percent: 0, steps: [], exitedPids: [], paired: false };
 
-/** As JSON that PostgreSQL converts to the columns' types. */
+/** Converts a patch to JSON, keyed by column name, that PostgreSQL can cast to the columns' types. */
 function toColumns(patch: AttemptPatch): Record<string, unknown> {
   const columns: Record<string, unknown> = {};
   for (const [field, value] of Object.entries(patch) as [keyof AttemptFields, unknown][])

@@ -40,7 +40,7 @@ const MATCHES = `($1::bigint is null or seq < $1) and ($2::text is null or actio
   and ($7::timestamptz is null or at >= $7) and ($8::timestamptz is null or at < $8)
   and ($9::text is null or $9 in (detail #>> '{apiToken,name}', detail #>> '{apiToken,id}'))`;
 
-/** The newest rows first, those before `before` only. */
+/** Lists matching rows, newest first. `before` is an exclusive upper bound on `seq`. */
 export async function listAudit(db: Db, { visible = null, ...filter }: AuditFilter): Promise<AuditRow[]> {
   const values = [
     filter.before ?? null,
@@ -98,8 +98,8 @@ const PAGE = 2_000;
 const GENESIS = Buffer.alloc(32);
 
 /**
- * Recomputes the whole chain in one snapshot. A changed row, a removed one in the middle and a removed beginning are
- * found; a cut tail only with `expectHead`, a head hash that was written down before (log, metrics).
+ * Recomputes the whole chain in one snapshot. Detects changed rows, and rows removed from the start or the middle. Rows
+ * removed from the end are detected only with `expectHead`, an earlier head hash from the log or metrics.
  */
 export async function verifyAudit(pool: Pool, expectHead?: string): Promise<ChainVerdict> {
   return transaction(pool, async (tx) => {

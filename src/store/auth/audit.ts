@@ -26,13 +26,15 @@ const scopes = new AsyncLocalStorage<AuditScope>();
 /** Runs `work` with everything that it appends attributed to `scope`. */
 export const inAuditScope = <T>(scope: AuditScope, work: () => T): T => scopes.run(scope, work);
 
-/** The token with which `principal` made the request in progress. What the system does meanwhile has none. */
+/**
+ * The token with which `principal` made the request in progress. Undefined for any other principal, such as the system.
+ */
 export function actingToken(principal: string): ActingToken | undefined {
   const caller = scopes.getStore()?.caller;
   return caller?.name === principal ? caller.token : undefined;
 }
 
-/** The token is stored in `detail`. There the hash covers it, and earlier releases compute the same hash. */
+/** Stores the token in `detail`, so that the hash covers it and earlier releases still compute the same hash. */
 function stored({ token, ...entry }: AuditEntry): AuditEntry {
   const apiToken = token ?? actingToken(entry.principal);
   return { ...entry, detail: { ...entry.detail, ...(apiToken && { apiToken }) } };
@@ -41,7 +43,7 @@ function stored({ token, ...entry }: AuditEntry): AuditEntry {
 const LOCK = 7_319_043;
 const GENESIS = Buffer.alloc(32);
 
-/** What the hash of a row covers: key order is fixed, so that any reader computes the same bytes. */
+/** The text that a row's hash covers. Key order is fixed, so that any reader computes the same bytes. */
 export const canonicalRow = (at: Date, entry: AuditEntry): string =>
   jsonb([
     at.toISOString(),

@@ -1,14 +1,17 @@
 /** Agent credentials: enrollment tokens and host credentials by hash, and client certificates by subject. */
 import type { Db } from "../database.ts";
 
-/** `id` names the secret and `host` its holder. `claims`: instance UIDs that the host had with the shared token. */
+/**
+ * A host credential. `id` identifies the secret, and `host` its owner. `claims` lists the instance UIDs that the host
+ * used with the shared enrollment token.
+ */
 export type OwnCredential = { id: string; host: string; claims: string[] };
 export type Enrollment = {
   id: string;
   name: string;
   labels: Record<string, string>;
   expiresAt: Date | null;
-  /** Tokens that this one was declared to succeed, nearest or not. */
+  /** The IDs of the tokens that this one succeeds, directly or indirectly. */
   succeeds: string[];
   isClosed: boolean;
   watchOnly: boolean;
@@ -16,7 +19,10 @@ export type Enrollment = {
   own: OwnCredential | null;
 };
 
-/** The valid secrets among these, by hexadecimal hash. A host credential does not expire with its token. */
+/**
+ * Looks up the valid tokens and host credentials among `hashes`, keyed by hexadecimal hash. A host credential does not
+ * expire with its token.
+ */
 export async function findEnrollments(
   db: Db,
   hashes: readonly Uint8Array[],
@@ -76,7 +82,7 @@ const COLUMNS = `subject, reason, denied_by as "deniedBy", denied_at as "deniedA
 export const listDenied = async (db: Db): Promise<DeniedCertificate[]> =>
   (await db.query<DeniedCertificate>(`select ${COLUMNS} from denied_certificates order by subject`)).rows;
 
-/** From now on certificates of this subject are refused. False when they were already. */
+/** Denies all certificates with this subject. Returns false if the subject was already denied. */
 export async function denyCertificate(db: Db, it: DeniedCertificate): Promise<boolean> {
   const { rowCount } = await db.query(
     `insert into denied_certificates (subject, reason, denied_by, denied_at) values ($1, $2, $3, $4)
@@ -86,7 +92,7 @@ export async function denyCertificate(db: Db, it: DeniedCertificate): Promise<bo
   return rowCount === 1;
 }
 
-/** Certificates of this subject count again. False when they were not denied. */
+/** Accepts certificates with this subject again. Returns false if the subject was not denied. */
 export async function allowCertificate(db: Db, subject: string): Promise<boolean> {
   return (await db.query("delete from denied_certificates where subject = $1", [subject])).rowCount === 1;
 }

@@ -13,8 +13,8 @@ export const credentialFleets = (credential: string): string => `case
     (select et.fleets from enrollment_tokens et where et.id = substr(${credential}, 7)::uuid) end`;
 
 /**
- * SQL for the names `f.fleet` in a table with an index on `fleet`, at one index lookup for each. A page then reads each
- * fleet's newest rows by index, however many newer rows other fleets have.
+ * SQL that lists a table's distinct fleets as `f.fleet`, with one lookup in its `fleet` index per fleet. A page then
+ * reads each fleet's newest rows by index, however many newer rows other fleets have.
  */
 export const fleetsIn = (table: string): string =>
   `(with recursive names (fleet) as (select min(fleet) from ${table}
