@@ -1,10 +1,10 @@
 /** Which commit a piece of work belongs to. No trace context is passed around: all ids are derived (docs/adr/0018). */
 import { z } from "zod";
 
-/** A commit, or what leads to one through a rollout's row. */
+/** A commit, or a rollout or release whose commit can be looked up in the rollout's row. */
 export type Subject = { commit: string } | { fleet: string; n: number } | { distribution: string; version: string };
 
-/** Work that has ended. */
+/** A finished piece of work, which is recorded as one span. */
 export type Work = {
   name: string;
   kind: "server" | "internal";
@@ -16,7 +16,7 @@ export type Work = {
   key?: string;
   /** The key of the parent span; default `ROOT`. */
   parent?: string | undefined;
-  /** The type or code of its error. Never the message, which may quote a configuration. */
+  /** The type or code of the error, if the work failed. Never the message, which may quote a configuration. */
   error?: string | undefined;
 };
 export type RecordWork = (work: Work) => void;
@@ -29,7 +29,10 @@ const commit = z.string().regex(/^(?!0{32})([0-9a-f]{40}|[0-9a-f]{64})$/);
 const named = z.union([z.object({ fleet: z.string(), n: z.int32() }), z.object({ commit })]);
 const rest = z.unknown();
 const cloudChange = z.object({ new: z.object({ target: z.object({ hash: commit }) }) });
-/** GitHub and GitLab, Bitbucket Cloud, Bitbucket Data Center, Azure DevOps. Of several refs, the first counts. */
+/**
+ * Extracts the commit from a push event of GitHub or GitLab, Bitbucket Cloud, Bitbucket Data Center, or Azure DevOps.
+ * If several refs were pushed, the first is used.
+ */
 const push = z.union([
   z.object({ after: commit }).transform((it) => it.after),
   z

@@ -31,11 +31,14 @@ test.each([
 test.each([
   [3, 0.5],
   [30, 0.05],
-])("hosts that leave %i times as often hold a rollout of 1,000 before a share of %d", (ratio, share) => {
-  const held = simulate(1_000, 2_000, ratio);
-  expect(held).toHaveLength(RUNS);
-  expect(Math.max(...held)).toBeLessThan(share);
-});
+])(
+  "if updated hosts leave %i times as often, a rollout of 1,000 hosts is held before it has updated a share of %d",
+  (ratio, share) => {
+    const held = simulate(1_000, 2_000, ratio);
+    expect(held).toHaveLength(RUNS);
+    expect(Math.max(...held)).toBeLessThan(share);
+  },
+);
 
 test("where every host is updated, losing most of them holds the rollout, and losing a few does not", () => {
   const after = (updated: number) =>

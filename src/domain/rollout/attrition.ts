@@ -9,7 +9,7 @@ import type { GateVerdict } from "./verdict.ts";
 export type HostGroups = { updated: number; others: number };
 export type Attrition = {
   left: HostGroups;
-  /** Updated hosts that have left since any other host did. */
+  /** How many updated hosts have left in a row, with no other host leaving in between. */
   streak: number;
   /** For each of `RATIOS`: the log-likelihood ratio of the recent departures (a CUSUM test). */
   scores: number[];
@@ -21,17 +21,20 @@ export type Attrition = {
   examples?: string[];
 };
 
-/** How many times as often updated hosts might leave: after a harmful change, and after a fatal one. */
+/** The assumed departure rates of updated hosts relative to the others: for a harmful change, and for a fatal one. */
 const RATIOS = [3, 30];
 const LEAST_ODDS = 50;
-/** More than two departures can ever give: a scale-in is one event, and Kubernetes first removes the pods that became ready last. */
+/**
+ * Higher than the odds that two departures can reach. A scale-in is a single event, and Kubernetes first removes the
+ * pods that became ready last, which are the updated ones.
+ */
 const LEAST_ODDS_OF_SCALE_IN = 1_000;
 const NONE: Attrition = { left: { updated: 0, others: 0 }, streak: 0, scores: [], isSignificant: false };
 
-/** How the updated hosts among the leaving ones went. */
+/** The circumstances in which the updated hosts left. */
 export type Manner = {
   isOrderly: boolean;
-  /** When the last of them got the change. */
+  /** When the change was last offered to one of the departing hosts. */
   lastOfferMs: number;
   /** Hosts that joined during the rollout and are staying. */
   newcomers: number;
@@ -39,8 +42,9 @@ export type Manner = {
 };
 
 /**
- * A change that kills hosts also kills those that get it afterwards. A scale-in does not, and shuts its hosts down in order.
- * A rolling restart does remove such hosts, because a draining pod goes first. But it starts their replacements beforehand.
+ * When the scale-in began, or undefined if the departures do not look like one. A scale-in shuts hosts down cleanly
+ * and, unlike a fatal change, spares hosts that are updated later. A rolling restart does remove such hosts, because a
+ * draining pod goes first, but it starts their replacements beforehand.
  */
 function scaleInOf(before: Attrition, leaving: HostGroups, manner: Manner | undefined): number | undefined {
   if (leaving.updated === 0) return before.scaleInMs;

@@ -1,6 +1,6 @@
 /**
- * Which blockers stop which intents (docs/adr/0022). `admit` asks `blocking` for every offer, and states, explanations
- * and controls show its answer. The table in docs/reference/blockers.md is tested against `RULES`.
+ * Which blockers stop which intents (docs/adr/0022). `admit` calls `blocking` for every offer, and rollout states,
+ * explanations and controls use the same result. The table in docs/reference/blockers.md is tested against `RULES`.
  */
 import type { Frozen } from "./freeze.ts";
 import { heldBy, type Hold, type HoldEntry, type Holds } from "./holds.ts";
@@ -22,7 +22,7 @@ export const INTENTS = [
   "rollback",
 ] as const;
 export type Intent = (typeof INTENTS)[number];
-/** The gates check these. A new host has nothing to lose, and no gate delays a return to a good state. */
+/** The intents that gates apply to. A new host has nothing to lose, and no gate delays a return to a good state. */
 export const CHECKED_INTENTS: readonly Intent[] = ["forward", "catch_up"];
 
 export type BlockerKind =
@@ -41,7 +41,7 @@ export type Blocker = {
   scope: "rollout" | "fleet" | "installation";
   by: string;
   reason: string;
-  /** Null: it has no known end. */
+  /** Null if the blocker has no known end. */
   untilMs: number | null;
 };
 type Rule = {
@@ -50,7 +50,10 @@ type Rule = {
   blocks: readonly Intent[];
   /** `override`: a resume with a reason. */
   liftedBy: "resume" | "override" | "retry" | "promote" | "skip-window" | "unrevoke" | "unfreeze" | "server";
-  /** `change`: later rollouts that carry the change, in whichever fleet its hosts are. `successor`: also the next fix. */
+  /**
+   * Which rollouts inherit the blocker. `change`: later rollouts that carry the same change, even in another fleet.
+   * `successor`: also the next rollout with a different change, such as a fix.
+   */
   inheritedBy: "successor" | "change" | "hosts" | "none";
 };
 
@@ -73,7 +76,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),
   revoked: rule("release revoked", [...CHANGES, "catch_up", "first_install"], "unrevoke", "none"),
   no_evidence: rule("missing evidence from updated hosts", CHANGES, "override", "change"),
-  // The stops behind it are inherited themselves.
+  // This hold is not inherited, because the stops that caused it are.
   earlier_stop: rule("includes a stopped change", CHANGES, "resume", "none"),
   data_flow: rule("data flow not confirmed", [...CHANGES, "catch_up"], "override", "change"),
   analysis: rule("analysis has not passed", CHANGES, "override", "change"),
@@ -87,7 +90,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   window: rule("outside the maintenance windows", UPDATES, "skip-window", "none"),
 };
 
-/** The blockers that stop this intent. Empty: it may be sent. */
+/** The blockers that stop this intent. If there are none, the offer may be sent. */
 export const blocking = <B extends Pick<Blocker, "kind">>(blockers: readonly B[], intent: Intent): B[] =>
   blockers.filter(({ kind }) => RULES[kind].blocks.includes(intent));
 export const allows = (blockers: readonly Pick<Blocker, "kind">[], intent: Intent): boolean =>
@@ -100,7 +103,7 @@ export type Blockable = {
   endedBy?: HoldEntry | null;
 };
 
-/** Who sets the hold `operator` during a restore. */
+/** The principal that sets the `operator` hold after a restore. */
 export const RESTORE_PRINCIPAL = "after-restore";
 
 /** The released hold names `operator` and `threshold` each stand for several kinds. */
@@ -119,7 +122,7 @@ export const blocker = (kind: BlockerKind, scope: Blocker["scope"], entry?: Part
   untilMs: entry?.untilMs ?? null,
 });
 
-/** The blockers of a rollout's hosts. `gate`: its freezes and windows. */
+/** The blockers of a rollout's hosts. `gate` adds its freezes and maintenance windows. */
 export const blockersOf = (rollout: Blockable, gate?: WindowGate): Blocker[] => [
   ...(rollout.ending == null ? [] : [blocker(rollout.ending, "rollout", rollout.endedBy)]),
   ...heldBy(rollout.holds).map((hold) => blocker(kindOfHold(rollout, hold), "rollout", rollout.holds[hold])),
@@ -158,10 +161,10 @@ const only = (holds: Holds, keeps: (hold: Hold) => boolean): Holds =>
 
 export const holdsAgainst = (rollout: Blockable, intent: Intent): Holds =>
   only(rollout.holds, (hold) => !allows([{ kind: kindOfHold(rollout, hold) }], intent));
-/** What is left after `resume` or `retry`: the holds that have a command of their own. */
+/** The holds that remain after `resume` or `retry`, because another command lifts them. */
 export const clearedHolds = (holds: Holds): Holds =>
   only(holds, (hold) => RULES[hold].liftedBy !== "resume" && RULES[hold].liftedBy !== "override");
-/** What is left when a rollback starts. A revocation stays, because it applies again after a retry. */
+/** The holds that remain when a rollback starts. A revocation stays, because it applies again after a retry. */
 export const holdsOfRollback = (holds: Holds): Holds => ({
   ...only(holds, (hold) => hold === "revoked"),
   ...holdsAgainst({ holds }, "rollback"),
@@ -173,7 +176,7 @@ export const isResumable = (holds: Holds): boolean => heldBy(holds).length > hel
 /** For example "paused by ada: disk alarm; release revoked: bad build". */
 export function describeHolds(holds: Holds): string {
   if (holds.threshold?.namesCause !== true) return describeBlockers(blockersOf({ holds }));
-  // The same failures usually leave the wave without a healthy host, which says nothing new.
+  // The same failures usually cause the `no_evidence` hold too, so it is left out.
   const others = describeHolds(only(holds, (hold) => hold !== "threshold" && hold !== "no_evidence"));
   return others === "" ? holds.threshold.reason : `${holds.threshold.reason}; ${others}`;
 }

@@ -23,7 +23,9 @@ const judge = (
 ): Verdict["do"] => checkControl(at, { control, principal: "ada", via: "api", ...more }).do;
 
 type Row = Record<Exclude<ControlName, "promote" | "skip-window">, Verdict["do"]>;
-/** Every control in every kind of state. A new control does not compile until its column is here. */
+/**
+ * The expected result of every control in every kind of state. A new control is a type error until it is added here.
+ */
 const TABLE: Record<string, [ControlView, Row]> = {
   running: [
     view(),
@@ -85,7 +87,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
     view({ state: "succeeded", unsuccessful: 0 }),
     { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "apply" },
   ],
-  "a catch-up that stands by": [
+  "an idle catch-up": [
     view({ kind: "catch_up" }),
     { pause: "apply", resume: "nothing", abort: "apply", approve: "refuse", retry: "apply", rollback: "refuse" },
   ],
@@ -93,7 +95,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
     view({ kind: "catch_up", state: "aborted" }),
     { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "apply", rollback: "refuse" },
   ],
-  "aborted while hosts were on their way back": [
+  "aborted while hosts were rolling back": [
     view({ state: "aborted", returning: 1 }),
     { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "apply" },
   ],
@@ -124,7 +126,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
 };
 
 describe("every control in every state [V19]", () => {
-  test.each(Object.entries(TABLE))("%s", (_name, [at, row]) => {
+  test.each(Object.entries(TABLE))("each control has the expected result in the state: %s", (_name, [at, row]) => {
     for (const [control, expected] of Object.entries(row))
       expect([control, judge(at, control as ControlName)]).toEqual([control, expected]);
   });
@@ -134,7 +136,7 @@ describe("promote", () => {
   const waiting = view({ state: "paused", holds: { promotion: { ...hold, waitsFor: "time" } } });
   test.each<[string, ControlView, { reason?: string; via?: ControlVia }, Verdict["do"]]>([
     ["with a reason", waiting, { reason: "CVE" }, "apply"],
-    ["without one", waiting, { reason: " " }, "refuse"],
+    ["without a reason", waiting, { reason: " " }, "refuse"],
     ["by signal", waiting, { reason: "CVE", via: "signal" }, "refuse"],
     [
       "before the first check",
@@ -142,10 +144,10 @@ describe("promote", () => {
       { reason: "CVE" },
       "refuse",
     ],
-    ["without a wait", view(), { reason: "CVE" }, "nothing"],
+    ["when not waiting for promotion", view(), { reason: "CVE" }, "nothing"],
     ["while being aborted", { ...waiting, ending: "abort" }, { reason: "CVE" }, "refuse"],
     ["after the end", { ...waiting, state: "aborted" }, { reason: "CVE" }, "refuse"],
-  ])("%s", (_name, at, more, expected) => {
+  ])("is applied, refused or ignored as expected %s", (_name, at, more, expected) => {
     expect(judge(at, "promote", more)).toBe(expected);
   });
 });
@@ -161,12 +163,12 @@ describe("approvals", () => {
         approvals: approvals.map((principal) => ({ principal, at: "", reason: "" })),
       },
     });
-  test("another wave is a conflict, one that has passed changes nothing", () => {
+  test("approving a later wave is refused, and approving a past wave changes nothing", () => {
     expect(judge(waiting(), "approve", { wave: "rest" })).toBe("refuse");
     expect(judge(waiting(), "approve", { wave: "canary" })).toBe("nothing");
     expect(judge(waiting(), "approve", { wave: "half" })).toBe("apply");
   });
-  test("two_person takes two principals, and no signal [V22]", () => {
+  test("two_person needs two different principals, and refuses approvals through Temporal [V22]", () => {
     expect(judge(waiting(["ada"]), "approve")).toBe("nothing");
     expect(judge(waiting(["ada"]), "approve", { principal: "bob" })).toBe("apply");
     for (const via of ["signal", "update", "cancel"] as const)
@@ -181,7 +183,7 @@ describe("approvals", () => {
   });
 });
 
-test("resume after a threshold needs a reason", () => {
+test("resume needs a reason after the failure threshold was exceeded", () => {
   const at = view({ state: "paused", holds: { threshold: hold } });
   expect(judge(at, "resume", { reason: " " })).toBe("refuse");
   expect(judge(at, "resume", { reason: "the disks are mended" })).toBe("apply");

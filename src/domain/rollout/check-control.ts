@@ -23,32 +23,34 @@ export type ControlView = {
   ending: Ending | null;
   /** The wave that waits for an approval, also while paused. */
   waiting: { name: string; approval: Approval; approvals: ApprovalEntry[] } | null;
-  /** The user who chose the version, and so cannot be the second approver. Null or absent: it comes from Git. */
+  /**
+   * The user who chose the version, and so cannot be the second approver. Null or absent if the version comes from Git.
+   */
   chosenBy?: string | null;
   /** Names of waves that need no approval any more: approved, running or ended. */
   passed: string[];
-  /** It is the fleet's newest rollout, and no other one is active. */
+  /** This is the fleet's newest rollout, and no other one is active. */
   newest: boolean;
-  /** Targets that this rollout changed. */
+  /** The number of targets that this rollout changed. */
   updated: number;
-  /** Targets that began and did not succeed. */
+  /** The number of targets that started and did not succeed. */
   unsuccessful: number;
   /** Targets that are still finishing their rollback after the rollback was aborted. */
   returning?: number;
-  /** Hosts whose return in its rollback has failed. */
+  /** The number of hosts on which this rollout's rollback failed. */
   failedReturns?: number;
-  /** False: Git no longer asks for its change. */
+  /** False if Git no longer specifies this rollout's change. */
   isCurrent?: boolean;
-  /** The rollout has ended, and all its hosts have since moved to other fleets, such as this one. */
+  /** Set if the rollout has ended and all its hosts have since moved to other fleets. Names one of those fleets. */
   movedTo?: string | null;
   isRevert?: boolean;
   /** The older rollout whose rollback undid this one. */
   undoneBy?: string | null;
   /** A newer rollout has reached a host. */
   isOvertaken?: boolean;
-  /** Newer rollouts have left nothing of its change on any host. */
+  /** Newer rollouts have replaced this rollout's change on every host. */
   isReplaced?: boolean;
-  /** Whether its maintenance windows apply. Absent: it has none. */
+  /** Whether the rollout's maintenance windows apply. Absent if it has none. */
   windows?: "apply" | "skipped";
 };
 export type RequestedControl = {
@@ -58,9 +60,9 @@ export type RequestedControl = {
   principal: string;
   via: ControlVia;
   signIn?: SignIn | undefined;
-  /** Of a rollback: the user asked for the state before this rollout, even if no host has its own change anymore. */
+  /** For `rollback`: return to the state before this rollout, even if no host has this rollout's change anymore. */
   isWhole?: boolean | undefined;
-  /** Of a retry: roll the change out again, although its rollback has failed on some hosts. */
+  /** For `retry`: roll the change out again, although its rollback has failed on some hosts. */
   reapply?: boolean | undefined;
 };
 export type Verdict =
@@ -78,7 +80,10 @@ export function checkControl(view: ControlView, ask: RequestedControl): Verdict 
   return CHECKS[ask.control](view, ask);
 }
 
-/** A retry tries again what failed last. After a failed return that is the rollback, and not the change that it undid. */
+/**
+ * A retry repeats what failed last. If the rollback failed on some hosts, it repeats the rollback instead of the
+ * change.
+ */
 export const retriesRollback = (
   { failedReturns = 0 }: Pick<ControlView, "failedReturns">,
   { control, reapply = false }: Pick<RequestedControl, "control" | "reapply">,
@@ -92,11 +97,11 @@ function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   if (control !== "retry") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
   if (retriesRollback(view, ask)) return APPLY;
-  // The other fleet's catch-up would undo it at once.
+  // The other fleet's catch-up would undo a retry at once.
   if (typeof view.movedTo === "string")
     return conflict(`the hosts of this rollout now belong to fleet ${view.movedTo}; change that fleet in Git instead`);
   const { returning = 0 } = view;
-  // They would end where they came from, and the rollout would say that it succeeded.
+  // Those hosts would end up on their old state, while the retried rollout reported success.
   if (returning > 0)
     return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
   return checkFinalRetry(view);
@@ -115,7 +120,7 @@ function checkFinalRollback(view: ControlView, isWhole: boolean): Verdict {
   return state === "succeeded" && !isRevert ? APPLY : checkRollback(view);
 }
 
-/** Retrying is also how a person unblocks a change, so it needs no failed target then. */
+/** A retry also unblocks a blocked fleet, so in that case it needs no failed target. */
 function checkFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
   if (!isCurrent) return conflict("Git no longer specifies this change");
   const isBlocked = kind === "change" && state !== "succeeded";
@@ -179,7 +184,7 @@ const CHECKS: Record<ControlName, Check> = {
   "skip-window": checkSkipWindow,
 };
 
-/** Like an approval, it is also accepted in advance: in an open window, a pause or a freeze. */
+/** `skip-window` is also accepted in advance: during an open window, a pause or a freeze. */
 function checkSkipWindow({ kind, ending, windows }: ControlView, { reason = "" }: RequestedControl): Verdict {
   if (kind === "catch_up")
     return conflict("a catch-up never ends, so it cannot skip its maintenance windows; change them in Git");
@@ -193,7 +198,7 @@ function checkPromote({ holds: { promotion }, ending }: ControlView, { reason = 
   if (ending !== null) return conflict(ENDING[ending]);
   if (promotion === undefined) return nothing("the rollout is not waiting for promotion");
   if (via !== "api") return conflict("a Temporal message does not identify who skips the promotion; use the API");
-  // An override accepts the stops that the operator has seen.
+  // `promote` overrides only stops that the operator has seen, so the server's check must come first.
   if (promotion.waitsFor === "server") return conflict(`${promotion.reason}; try again in a few seconds`);
   return reason.trim() === "" ? { do: "refuse", code: "reason_required", because: "skipping the promotion" } : APPLY;
 }
@@ -233,7 +238,7 @@ function checkApproval(
   return mine ? nothing(`you have already approved as ${principal}; a second person must approve${hint}`) : APPLY;
 }
 
-/** The approvals that count. Others were given before `auth.oidc.requiredForTwoPerson` was switched on. */
+/** The approvals that count. Non-OIDC approvals from before `auth.oidc.requiredForTwoPerson` was enabled do not. */
 export const countedApprovals = (
   approval: Approval,
   entries: readonly ApprovalEntry[],

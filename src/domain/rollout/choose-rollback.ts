@@ -8,12 +8,14 @@ export type PastRollout = {
   ending: Ending | null;
   isRevert: boolean;
   isUndone: boolean;
-  /** A host was offered its change. */
+  /** At least one host was offered this rollout's change. */
   hasBegun: boolean;
 };
 export type RollbackChoice = { rollout: { fleet: string; n: number } } | { because: string };
 
-/** `rollouts`: oldest first, with those under the fleet's former names. `hasUnprovenChange`: see plan/unproven.ts. */
+/**
+ * `rollouts`: oldest first, including those under the fleet's former names. `hasUnprovenChange`: see plan/unproven.ts.
+ */
 export function chooseAmong(
   fleet: string,
   rollouts: readonly PastRollout[],

@@ -70,7 +70,7 @@ export type ControlButton = {
   hosts: AffectedHosts;
 };
 
-/** These are listed only while there is something to skip. */
+/** Controls that are listed only while there is something for them to skip. */
 const SKIPS: Partial<Record<ControlName, (view: ControlView) => boolean>> = {
   promote: ({ holds }) => holds.promotion !== undefined,
   "skip-window": ({ kind, windows }) => kind === "change" && windows === "apply",

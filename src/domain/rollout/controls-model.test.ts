@@ -18,7 +18,7 @@ const APPROVALS = ["none", "none", "required"] as const;
 
 const seenOf = ({ rows }: Engine): Seen => seenIn(rows);
 
-/** What holds at every moment, whatever was done. Returns the sentence that does not. */
+/** Checks the invariants, and describes the first one that is violated. */
 function broken(engine: Engine, cap: number, counted: number): string | undefined {
   const { rows, offers } = engine;
   if (engine.inFlight().length > cap) return "more hosts in flight than the cap";
@@ -39,7 +39,7 @@ function broken(engine: Engine, cap: number, counted: number): string | undefine
   return undefined;
 }
 
-/** One sequence; what went wrong, with the steps that led there. */
+/** Runs one random sequence. Returns the violation, if any, with the steps that led to it. */
 function run(seed: number, reached: Set<string>): string | undefined {
   const chance = seededChance(seed);
   const pick = <T>(of: readonly T[]): T => of[Math.floor(chance() * of.length)] as T;
@@ -94,13 +94,13 @@ function sendControl(
     : `${control} was ${verdict.do} and changed something`;
 }
 
-test(`${SEQUENCES} random sequences of controls, reports and restarts go as the model says [V19]`, () => {
+test(`${SEQUENCES} random sequences of controls, reports and restarts match the reference model [V19]`, () => {
   const reached = new Set<string>();
   for (let seed = 1; seed <= SEQUENCES; seed += 1) {
     const wrong = run(seed, reached);
     if (wrong !== undefined) expect.fail(wrong);
   }
-  // The sequences come everywhere that they should tell of.
+  // Checks that the sequences cover all these states.
   const everywhere = [
     "waiting_approval",
     "running",

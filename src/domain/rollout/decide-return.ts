@@ -1,6 +1,6 @@
 /**
- * Decides whether a rollback moves a host, and where to. The preview, the start of a rollback, and the hosts that it
- * takes up later all get their answer here.
+ * Decides whether a rollback moves a host, and where to. The preview, the start of a rollback, and hosts that are added
+ * to it later all use this decision.
  */
 import { planReturn, undoneOn, type HostPast, type HostReturn, type RollbackHost } from "./plan-rollback.ts";
 import type { Origin, WantedState } from "./plan/plan-target.ts";
@@ -12,26 +12,26 @@ export type UndoneChange = Pick<HostPast, "hasSpread"> & {
   isIn: (state: WantedState) => boolean;
 };
 export type HostHistory = Pick<HostPast, "isMember" | "targets" | "caughtUp" | "runs"> & {
-  /** It came from another fleet. */
+  /** The host came from another fleet. */
   hasMoved: boolean;
 };
 export type ReturnFacts = HostHistory &
   Omit<RollbackHost, "before" | "isUndone"> &
   Pick<HostPast, "baseline"> & {
-    /** It has registered again under another UID. */
+    /** The host has registered again under another UID. */
     isReplaced: boolean;
-    /** The server first saw it after the rollout was planned. */
+    /** The server first saw the host after the rollout was planned. */
     isNew: boolean;
-    /** A commit moved it in, so the fleet's earlier state was never its own. */
+    /** A commit moved the host into the fleet, so it never ran the fleet's earlier state. */
     isNewcomer: boolean;
   };
 
-/** Undefined: the host stays as it is. */
+/** Returns undefined if the rollback does not change the host. */
 export function decideReturn(change: UndoneChange, host: ReturnFacts): HostReturn | undefined {
   if (host.isReplaced) return undefined;
   const { hasSpread, versions, isIn } = change;
   const { runs } = host;
-  // A host that its own attributes moved in returns like one that caught up.
+  // A host that joined the fleet because its own attributes changed is rolled back like one that caught up.
   const hasBrought = (part: keyof WantedState): boolean => !host.isNewcomer && movedInWith(host, part);
   const caughtUp = [
     ...(hasSpread ? [...host.caughtUp, ...(hasBrought("version") ? versions : [])] : []),
@@ -41,14 +41,20 @@ export function decideReturn(change: UndoneChange, host: ReturnFacts): HostRetur
   return planReturn({ ...host, ...undoneOn(past) });
 }
 
-/** It came from another fleet, and nothing here has changed this part or was going to. */
+/**
+ * Whether the host brought this part from another fleet: neither a rollout nor the catch-up has changed it or planned
+ * to.
+ */
 export const movedInWith = ({ isMember, hasMoved, targets, caughtUp }: HostHistory, part: keyof WantedState): boolean =>
   isMember &&
   hasMoved &&
   caughtUp.length === 0 &&
   targets.every(({ to, wasChanged }) => to[part] === null && !wasChanged);
 
-/** A member that got the same change from another fleet's unfinished rollout is no target, but returns like one. */
+/**
+ * A member that got the same change from another fleet's unfinished rollout is not a target, but is rolled back like
+ * one.
+ */
 export function withBroughtChange<H extends HostHistory>(change: UndoneChange, host: H, origin: Origin | undefined): H {
   if (origin?.wasChanged !== true) return host;
   const brought = (value: string | null): string | null => origin.brought.find((one) => one === value) ?? null;

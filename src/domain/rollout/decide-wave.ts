@@ -12,19 +12,19 @@ export type GateVerdicts = Partial<Record<WaveGate, GateVerdict>>;
 export type Turnover = {
   remaining: number;
   replacements: readonly string[];
-  /** All its hosts have left, but hosts of earlier waves run the change, and no other host waits for it. */
+  /** All hosts of the wave have left, but hosts of earlier waves run the change, and no other host waits for it. */
   isCovered: boolean;
 };
 
 export type WaveFacts = {
-  /** Null: a catch-up, a rollback or a drain, which have no bake and need no evidence. */
+  /** Null for a catch-up, a rollback or a drain, which have no bake and need no evidence. */
   wave: {
     name: string;
     state: WaveState;
     bakeMs: number;
     bakeUntilMs: number | null;
     needsEvidence: boolean;
-    /** Since when it waits for a healthy updated host without a hold. */
+    /** When the grace period began, in which the wave waits for a healthy updated host before it is held. */
     graceSinceMs: number | null;
   } | null;
   isCatchUp: boolean;
@@ -33,11 +33,14 @@ export type WaveFacts = {
   offline: number;
   /** Targets that succeeded, and are healthy and connected now. */
   healthy: number;
-  /** Nothing of the rollout has succeeded or is left to try, so it ends as failed. */
+  /** No target has succeeded or is left to try, so the rollout ends as failed. */
   isLost: boolean;
   holds: Holds;
   gates: GateVerdicts;
-  /** On the health and connection of all hosts that the rollout has updated. It sets the hold `no_evidence`. */
+  /**
+   * The verdict on the health and connectivity of all hosts that the rollout has updated. It can set the hold
+   * `no_evidence`.
+   */
   updatedHosts?: GateVerdict;
   turnover?: Turnover | undefined;
   policy: FrozenPolicy["offline"];
@@ -45,7 +48,7 @@ export type WaveFacts = {
   nowMs: number;
 };
 export type WaveDecision =
-  /** `untilMs`: decide again then at the latest. */
+  /** `untilMs`: the latest time at which to decide again. */
   | { do: "offer" | "wait"; untilMs: number | null }
   | { do: "hold_offline" | "begin_grace" | "end_grace" | "lift_no_evidence" | "refill" | "bake" | "end" }
   | { do: "hold_no_evidence"; lacks: Lack; reason: string }
@@ -74,7 +77,7 @@ export function decideWave(facts: WaveFacts): WaveDecision {
   return isKept ? { do: "wait", untilMs } : decision;
 }
 
-/** Undefined: each gate's hold matches its verdict. */
+/** Sets or lifts one gate's hold. Returns undefined if every gate's hold already matches its verdict. */
 function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
   for (const gate of WAVE_GATES) {
     const verdict = gates[gate];
@@ -86,7 +89,7 @@ function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
   return undefined;
 }
 
-/** Undefined: the wave needs no replacements for hosts that have left. */
+/** Returns undefined if the wave needs no replacements for hosts that have left. */
 const decideByTurnover = ({ turnover, updatedHosts }: WaveFacts): WaveDecision | undefined =>
   turnover !== undefined && turnover.replacements.length > 0 && updatedHosts?.is !== "hold"
     ? { do: "refill" }
@@ -107,7 +110,7 @@ function decideByHosts(facts: WaveFacts): WaveDecision {
   return wave.state === "baking" ? { do: "wait", untilMs: wave.bakeUntilMs } : { do: "bake" };
 }
 
-/** Undefined: the updated hosts do not keep the wave from continuing. */
+/** Returns undefined if the updated hosts do not keep the wave from continuing. */
 function decideByUpdatedHosts(facts: WaveFacts, wave: Wave): WaveDecision | undefined {
   const { healthy, holds, updatedHosts: verdict = { is: "pass" } } = facts;
   const isAlive = hasWork(facts) || healthy > 0 || !wave.needsEvidence;
@@ -122,7 +125,10 @@ function decideByUpdatedHosts(facts: WaveFacts, wave: Wave): WaveDecision | unde
   return isAlive ? { do: "wait", untilMs: verdict.untilMs } : holdAfterGrace(facts, wave);
 }
 
-/** An updated host may be rebooting, and a pod may be replaced. A wave whose hosts have failed has nothing to wait for. */
+/**
+ * Waits before it holds the rollout, because an updated host may be rebooting or a pod being replaced. A wave whose
+ * hosts have failed is held at once.
+ */
 function holdAfterGrace(facts: WaveFacts, wave: Wave): WaveDecision {
   const hold = holdFor(facts, wave);
   if (hold.lacks === "update" || facts.holds.threshold !== undefined) return hold;
@@ -149,7 +155,7 @@ function holdFor(facts: WaveFacts, { name }: Wave): Extract<WaveDecision, { do: 
     : hold("update", `wave ${name} has no updated host (${parts})`);
 }
 
-/** Undefined: the wave continues without its offline hosts. */
+/** Returns undefined if the wave continues without its offline hosts. */
 function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFacts): WaveDecision | undefined {
   // Catch-up does not wait for offline hosts: its workflow starts again when one reconnects.
   if (isCatchUp) return undefined;

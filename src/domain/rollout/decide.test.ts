@@ -29,21 +29,21 @@ const view = (change: Partial<DecideView> = {}): DecideView => ({
 const hold = { at: "", by: "ada", reason: "" };
 const entry = (principal: string) => ({ principal, at: "", reason: "" });
 
-describe("what comes next", () => {
+describe("the next action of a rollout", () => {
   test.each([
-    ["artifacts come first", { prepared: false }, { do: "prepare" }],
-    ["also under a hold: fetching offers nothing", { prepared: false, holds: { operator: hold } }, { do: "prepare" }],
-    ["then the first wave", {}, { do: "open_wave", k: 0 }],
+    ["artifacts are prepared first", { prepared: false }, { do: "prepare" }],
+    ["artifacts are prepared even under a hold", { prepared: false, holds: { operator: hold } }, { do: "prepare" }],
+    ["the first wave opens once the artifacts are ready", {}, { do: "open_wave", k: 0 }],
     ["a wave that runs is watched", { waves: [wave(0, "running")] }, { do: "run_wave", k: 0 }],
     [
-      "also under a hold: what a host has begun it finishes",
+      "a running wave is watched even under a hold, so that hosts in flight finish",
       { waves: [wave(0, "running")], holds: { threshold: hold } },
       { do: "run_wave", k: 0 },
     ],
     ["under a hold no wave starts", { holds: { operator: hold } }, { do: "wait", for: "hold" }],
     ["a wave that bakes is watched", { waves: [wave(0, "baking")] }, { do: "run_wave", k: 0 }],
     [
-      "skipped and ended waves are passed",
+      "the wave after a skipped one opens",
       { waves: [wave(0, "skipped"), wave(1, "pending")] },
       { do: "open_wave", k: 1 },
     ],
@@ -58,46 +58,50 @@ describe("what comes next", () => {
       { do: "open_wave", k: 0 },
     ],
     [
-      "two_person needs two",
+      "two_person needs two approvals",
       { waves: [wave(0, "waiting_approval", "two_person")], approvals: { 0: [entry("a")] } },
       { do: "wait", for: "approval" },
     ],
     ["an approved wave waits for its window", { windowOpensMs: 5 }, { do: "wait", for: "window", untilMs: 5 }],
     [
-      "all waves ended and something succeeded",
+      "it succeeds if all waves have ended and a host succeeded",
       { waves: [wave(0, "ended")], succeeded: 1 },
       { do: "end", outcome: "succeeded" },
     ],
-    ["nothing succeeded", { waves: [wave(0, "ended")] }, { do: "end", outcome: "failed" }],
+    ["it fails if no host succeeded", { waves: [wave(0, "ended")] }, { do: "end", outcome: "failed" }],
     [
-      "all waves ended, over the threshold: a person says whether it is enough",
+      "it waits for an operator if all waves have ended and the threshold is exceeded",
       { waves: [wave(0, "ended")], succeeded: 1, holds: { threshold: hold } },
       { do: "wait", for: "hold" },
     ],
     [
-      "nothing succeeded, over the threshold",
+      "it fails despite the threshold hold if no host succeeded",
       { waves: [wave(0, "ended")], holds: { threshold: hold } },
       { do: "end", outcome: "failed" },
     ],
     [
-      "all waves ended under a pause: a success would release the change to catch-up",
+      "it does not end while paused, because a success would release the change to catch-up",
       { waves: [wave(0, "ended")], succeeded: 1, holds: { operator: hold } },
       { do: "wait", for: "hold" },
     ],
     [
-      "every target was merely offline",
+      "it succeeds if every target was only offline",
       { waves: [wave(0, "ended")], counts: { pending: 3 } },
       { do: "end", outcome: "succeeded" },
     ],
     [
-      "abort beats everything",
+      "an abort takes precedence over everything else",
       { ending: "abort", waves: [wave(0, "running")], inFlight: 3, prepared: false },
       { do: "end", outcome: "aborted" },
     ],
-    ["abort while paused", { ending: "abort", holds: { operator: hold } }, { do: "end", outcome: "aborted" }],
-    ["rollback", { ending: "rollback" }, { do: "roll_back" }],
+    [
+      "an abort ends a paused rollout",
+      { ending: "abort", holds: { operator: hold } },
+      { do: "end", outcome: "aborted" },
+    ],
+    ["a requested rollback starts", { ending: "rollback" }, { do: "roll_back" }],
     ["a newer change waits for hosts in flight", { ending: "supersede", inFlight: 1 }, { do: "drain" }],
-    ["and then it is superseded", { ending: "supersede" }, { do: "end", outcome: "superseded" }],
+    ["it ends as superseded once no host is in flight", { ending: "supersede" }, { do: "end", outcome: "superseded" }],
   ] as const)("%s", (_name, change, next) => {
     expect(decide(view(change as Partial<DecideView>))).toMatchObject(next);
   });

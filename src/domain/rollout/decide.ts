@@ -24,14 +24,14 @@ export type DecideView = {
   prepared: boolean;
   waves: readonly { k: number; name: string; approval: Approval; state: WaveState; bakeMs: number }[];
   approvals: Record<string, ApprovalEntry[]>;
-  /** Attempts between `offered` and the end of their health wait, of this rollout. */
+  /** The number of this rollout's attempts between `offered` and the end of their health wait. */
   inFlight: number;
   succeeded: number;
   counts?: Partial<PhaseCounts>;
   approvalDeadlineMs: number | null;
-  /** Outside all maintenance windows until then. */
+  /** When the next maintenance window opens. Null if the rollout need not wait for one. */
   windowOpensMs: number | null;
-  /** The next wave waits for offline hosts, and counts them again then. Absent in histories up to 0.3.0. */
+  /** If the next wave waits for offline hosts, when it counts them again. Absent in histories up to 0.3.0. */
   recountMs?: number | null;
 };
 export type Next =
@@ -66,7 +66,7 @@ export function stepOf<W extends StepWave>(facts: StepFacts<W>): Step<W> {
   return { at: facts.isOutsideWindow ? "window" : "open_wave", wave };
 }
 
-/** The next action. `ended` is a row that is final already: nothing is left to do. */
+/** The next action. `ended` means that the stored state is already final. */
 export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalState } {
   if (isFinalState(view.state)) return { do: "ended", outcome: view.state };
   const step = stepOf({ ...view, isOutsideWindow: view.windowOpensMs !== null });
@@ -105,7 +105,10 @@ export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalSt
   return { do: step.at, k: step.wave.k };
 }
 
-/** Without a success it has failed, unless it has no targets or its hosts were merely offline: catch-up takes those. */
+/**
+ * A rollout without a successful target has failed, unless it has no targets or its hosts were only offline. Catch-up
+ * updates those hosts later.
+ */
 export function outcomeOf({ succeeded, counts }: Pick<DecideView, "succeeded" | "counts">): FinalState {
   if (succeeded > 0) return "succeeded";
   if (counts === undefined) return "failed";

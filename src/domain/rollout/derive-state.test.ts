@@ -25,12 +25,12 @@ const hold = { at: "2026-11-29T02:14:07Z", by: "ada", reason: "a look first" };
 
 test.each<[string, Partial<StateFacts>, object]>([
   [
-    "before a wave it waits, and says for what",
+    "a rollout whose artifact has too few copies is preparing, and says why",
     { prepared: false, note: short },
     { state: "preparing", reason: short.says, next: { what: short.next } },
   ],
   [
-    "degraded it goes on, and says so",
+    "a rollout with a degraded artifact continues, and reports the degradation",
     { note: few },
     {
       state: "running",
@@ -39,7 +39,7 @@ test.each<[string, Partial<StateFacts>, object]>([
     },
   ],
   [
-    "lost in the middle of a wave: who needs it waits",
+    "if an artifact is lost during a wave, the hosts that need it wait",
     { note: lost },
     {
       state: "running",
@@ -48,12 +48,20 @@ test.each<[string, Partial<StateFacts>, object]>([
     },
   ],
   [
-    "lost in a catch-up too",
+    "a catch-up also reports a lost artifact",
     { kind: "catch_up", note: lost },
     { state: "running", reason: expect.stringContaining(lost.says), next: { what: lost.next } },
   ],
-  ["a person's hold is said first", { note: lost, holds: { operator: hold } }, { state: "paused" }],
-  ["an end too", { note: lost, ending: "abort" }, { reason: "the rollout is being aborted" }],
+  [
+    "an operator's pause is shown instead of a lost artifact",
+    { note: lost, holds: { operator: hold } },
+    { state: "paused" },
+  ],
+  [
+    "an abort is shown instead of a lost artifact",
+    { note: lost, ending: "abort" },
+    { reason: "the rollout is being aborted" },
+  ],
 ])("%s", (_what, change, derived) => expect(deriveState(facts(change))).toMatchObject(derived));
 
 test("a recovery is not named as the next step while the threshold also holds the rollout", () => {

@@ -38,16 +38,16 @@ export type StateFacts = {
   approvalTimeoutMs: number | null;
   /** How long a wave waits for hosts that have just gone offline before it starts. */
   startWaitMs?: number;
-  /** Outside all maintenance windows: when the next one opens. Absent inside one. */
+  /** When the next maintenance window opens. Absent while hosts may start. */
   closedUntilMs?: number | null;
-  /** The same in words: why no host can start now, and when one can. */
+  /** The text for `closedUntilMs`: why no host can start now, and when one can. */
   closedSays?: { why: string; opening: string };
-  /** Why its artifacts are not ready, or that they have too few copies. */
+  /** Why the rollout's artifacts are not ready, or that they have too few copies. */
   note?: ArtifactsNote | null;
   troubles?: HostTroubles | undefined;
   /** The offline hosts that a rollback waits for, with the first few names. */
   awaited?: { count: number; names: readonly string[] } | undefined;
-  /** Needed only under a hold. Absent: it has not changed any host. */
+  /** Needed only under a hold. If absent, the rollout is assumed to have changed no host. */
   control?: ControlFacts | undefined;
   nowMs?: number;
 };
@@ -58,7 +58,7 @@ export function deriveState(facts: StateFacts): Derived {
   const step = stepOf({ ...facts, isOutsideWindow: facts.closedUntilMs !== undefined });
   if (step.at === "rollback") return rollingBack(facts);
   if (step.at === "abort" || step.at === "supersede") return ending(facts);
-  // Under a hold it may still prepare, or watch hosts in flight, but it offers nothing.
+  // A held rollout may still prepare, or watch hosts in flight, but it offers nothing.
   if (isHeld(facts.holds)) return paused(facts);
   if (!facts.prepared) return preparing(facts);
   if (!("wave" in step))

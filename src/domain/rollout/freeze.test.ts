@@ -29,7 +29,7 @@ test.each<[string, Freeze[], number, number | null | undefined]>([
   ["a period before its start", [period(100, 200)], 99, undefined],
   ["a period at its start", [period(100, 200)], 100, 200],
   ["periods without a gap", [period(200, 300), period(100, 200), period(301, 400)], 150, 300],
-])("%s", (_name, freezes, nowMs, endsMs) => {
+])("finds whether and until when a fleet is frozen, given %s", (_name, freezes, nowMs, endsMs) => {
   expect(frozenAt(freezes, "edge", nowMs)?.endsMs).toBe(endsMs);
 });
 
@@ -39,7 +39,7 @@ test.each([
   // A day of 23 hours, and an hour that exists twice.
   ["2027-03-28", "2027-03-28", "Europe/Berlin", "2027-03-27T23:00Z", "2027-03-28T22:00Z"],
   ["2027-10-31T02:15", "2027-10-31T02:45", "Europe/Berlin", "2027-10-31T00:15Z", "2027-10-31T01:45Z"],
-])("the period from %s to %s in %s", (start, end, timezone, from, to) => {
+])("converts the period from %s to %s in %s to instants", (start, end, timezone, from, to) => {
   expect(periodInstants({ start, end, timezone })).toEqual({ startsMs: Date.parse(from), endsMs: Date.parse(to) });
 });
 

@@ -1,22 +1,22 @@
-/** A freeze stops new forward offers. A person sets one, or a policy schedules it. */
+/** A freeze stops new forward offers. An operator sets one, or a policy schedules it. */
 import { instantText } from "../explain/explain-time.ts";
 
 export type Freeze = {
   id: string;
-  /** Null: every fleet. */
+  /** Null if the freeze applies to every fleet. */
   fleet: string | null;
   reason: string;
-  /** The person who set it; null for a period of a policy. */
+  /** The operator who set the freeze. Null for a policy's freeze period. */
   by: string | null;
   policy: string | null;
   startsMs: number;
-  /** Null: until someone lifts it. */
+  /** Null if the freeze lasts until an operator lifts it. */
   endsMs: number | null;
 };
-/** The freezes that stop a fleet now, never empty. `endsMs` null: a person must lift one of them. */
+/** The freezes that stop a fleet now, never empty. `endsMs` is null if an operator must lift one of them. */
 export type Frozen = { freezes: readonly Freeze[]; endsMs: number | null };
 
-/** A person's freeze ignores its start, so it also holds on a replica whose clock is behind. */
+/** A manual freeze ignores its start time, so that it also applies on a replica whose clock is behind. */
 export const isActive = ({ policy, startsMs, endsMs }: Freeze, nowMs: number): boolean =>
   (policy === null || startsMs <= nowMs) && (endsMs === null || nowMs < endsMs);
 
@@ -47,13 +47,13 @@ export function freezeText({ fleet, by, policy, endsMs, reason }: Omit<Freeze, "
 
 export const frozenText = ({ freezes }: Pick<Frozen, "freezes">): string => freezes.map(freezeText).join("; ");
 
-/** What a person does to end this freeze. */
+/** What an operator must do to end this freeze. */
 export function liftText({ fleet, policy }: Pick<Freeze, "fleet" | "policy">): string {
   if (policy !== null) return `remove the period from spec.freezes of RolloutPolicy ${policy} in Git`;
   return `run myrctl unfreeze${fleet === null ? "" : ` --fleet ${fleet}`}`;
 }
 
-/** Every step that is needed to end them all. */
+/** What an operator must do to end all of these freezes. */
 export const liftAllText = ({ freezes }: Pick<Frozen, "freezes">): string =>
   Array.from(new Set(freezes.map(liftText))).join(", and ");
 

@@ -16,21 +16,24 @@ export type Hold = (typeof HOLDS)[number];
 export const WAVE_GATES = ["data_flow", "analysis"] as const satisfies Hold[];
 export type WaveGate = (typeof WAVE_GATES)[number];
 /**
- * Why a rollout has the hold `no_evidence`: updated hosts stay offline, are not well, or leave too often; a wave has updated
- * no host, or has none left.
+ * Why a rollout has the hold `no_evidence`: updated hosts stay offline, are unhealthy, or leave too often; or a wave
+ * has updated no host, or has no hosts left.
  */
 export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
 export type HoldEntry = {
   at: string;
   by: string;
   reason: string;
-  /** Only of `operator`: why the server paused. It stays when a user pauses too, because `resume` resets that wait. */
+  /**
+   * For the `operator` hold: why the server paused the rollout. It is kept when a user pauses too, because `resume`
+   * resets that wait.
+   */
   cause?: "window" | "offline";
-  /** Only of `threshold`: the reason starts with what happened to a host. */
+  /** For the `threshold` hold: true if the reason starts with what happened to a host. */
   namesCause?: boolean;
-  /** Only of `no_evidence`. Releases up to 0.3.0 did not record it. */
+  /** For the `no_evidence` hold: what is missing. Releases up to 0.3.0 did not record it. */
   lacks?: Lack;
-  /** Only of `promotion`, which usually ends without an operator: what it waits for, and until when. */
+  /** For the `promotion` hold, which usually ends without an operator: what it waits for, and until when. */
   waitsFor?: "person" | "host" | "server" | "time";
   untilMs?: number;
 };
@@ -40,7 +43,6 @@ export const heldBy = (holds: Holds): Hold[] => HOLDS.filter((hold) => holds[hol
 /** A workflow and its watcher compare this text to notice a change. */
 export const holdsText = (holds: Holds): string => heldBy(holds).join(",");
 export const isHeld = (holds: Holds): boolean => heldBy(holds).length > 0;
-/** What is left when one of them is lifted. */
 export const withoutHold = (holds: Holds, lifted: Hold): Holds =>
   Object.fromEntries(Object.entries(holds).filter(([hold]) => hold !== lifted));
 /** A success would release the change to catch-up, so a rollout with these holds does not end. */

@@ -1,13 +1,15 @@
-/** Tells a restart of an updated host from a regression, and a few absent hosts from a change that cut them off. */
+/**
+ * Distinguishes a restart of an updated host from a regression, and a few absent hosts from a change that cut them off.
+ */
 import { plural } from "../plural.ts";
 import type { GateVerdict } from "./verdict.ts";
 import { toleratedIn, type Threshold } from "./threshold.ts";
 
 export type Condition = "healthy" | "unhealthy" | "offline";
-/** `spellsMs`: when its recent unhealthy spells began. */
+/** `spellsMs`: the start times of the host's recent unhealthy periods. */
 export type HostWatch = { condition: Condition; sinceMs: number; spellsMs: readonly number[] };
 
-/** A collector is unhealthy for a few seconds at each start. */
+/** How long a collector must stay unhealthy to count as regressed. It is unhealthy for a few seconds at each start. */
 export const UNHEALTHY_FOR_MS = 60_000;
 /** How long a rollout waits for hosts before it pauses or continues without them. Long enough for a reboot. */
 export const GRACE_MS = 300_000;
@@ -32,7 +34,7 @@ export function observeCondition(before: HostWatch | undefined, condition: Condi
 export const hasRegressed = ({ condition, sinceMs, spellsMs }: HostWatch, nowMs: number): boolean =>
   condition === "unhealthy" && (nowMs - sinceMs >= UNHEALTHY_FOR_MS || spellsMs.length > SPELLS.most);
 
-/** The updated hosts of one wave that are unwell now, without those that count as failures already. */
+/** The updated hosts of one wave that are unhealthy or offline now, except those that already count as failures. */
 export type UnwellHosts = {
   wave: string;
   size: number;
@@ -50,7 +52,7 @@ export function decideOnUnwellHosts(
   nowMs: number,
 ): GateVerdict {
   const tolerated = toleratedIn(threshold, size);
-  // Twice the others' share allows for chance. More than half of a wave is never explained that way.
+  // Tolerate twice the offline share of unchanged hosts as random variation, but never more than half of the wave.
   const usual = Math.floor(size * Math.min(0.5, 2 * othersOfflineShare));
   if (gone > tolerated + usual)
     return {

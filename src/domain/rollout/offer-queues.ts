@@ -36,7 +36,7 @@ export function offerQueues(
     .filter(({ intents, room }) => intents.length > 0 && room > 0);
 }
 
-/** Offers that are opened in one transaction. A pause waits for at most one of them. */
+/** The most offers that one transaction opens. A pause waits for at most one such transaction. */
 export const OFFER_BATCH = 500;
 
 /** Whether a catch-up on hold has work: hosts that the hold does not block, or data flow checks that may lift it. */

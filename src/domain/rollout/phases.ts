@@ -58,9 +58,9 @@ export const isFinalState = (state: RolloutState): state is FinalState =>
 export type WaveState = "pending" | "skipped" | "waiting_approval" | "running" | "baking" | "ended" | "cancelled";
 export const isOver = (state: WaveState): boolean => state === "ended" || state === "skipped" || state === "cancelled";
 export type Direction = "forward" | "back";
-/** Which of the two things an attempt changes is being offered. */
+/** The part of an attempt that is being offered: the version or the configuration. */
 export type OfferPart = "package" | "config";
-/** Forward offers have stopped for good, and why. */
+/** Why a rollout has permanently stopped making forward offers. */
 export type Ending = "abort" | "supersede" | "rollback";
 
 export type PhaseCounts = Record<Phase, number>;

@@ -1,4 +1,7 @@
-/** The steps of `decideReturn`: which values of a host a rollback undoes, and what it returns to. Also groups the answers. */
+/**
+ * The steps of `decideReturn`: which values of a host a rollback undoes, and what it returns to. Also groups hosts by
+ * outcome.
+ */
 import { plural } from "../plural.ts";
 import type { WantedState } from "./plan/plan-target.ts";
 import { describeObstacle, rollbackTargetFor, type Downgrades, type Obstacle } from "./rollback-target.ts";
@@ -7,25 +10,25 @@ export type RollbackHost = Downgrades & {
   uid: string;
   hostName: string;
   isConnected: boolean;
-  /** What it reports, and what another rollout or catch-up is installing on it now. */
+  /** `runs`: what the host reports. `incoming`: what another rollout or catch-up is installing on it now. */
   runs: WantedState;
   incoming: WantedState | null;
-  /** Its good state from before the rollout. A null part is unknown. */
+  /** The host's last known good state before the rollout. A null part is unknown. */
   before: WantedState;
   /** Whether this value of a part comes from the rollout, an unfinished one before it, or a later one. */
   isUndone: (part: keyof WantedState, value: string) => boolean;
   hasArchive: (version: string) => boolean;
 };
 export type HostReturn = Pick<RollbackHost, "uid" | "hostName" | "isConnected" | "runs"> & {
-  /** The values that it gives up, and those that it returns to. A null part stays as it is. */
+  /** `leaves`: the values that the rollback removes. `to`: the values that it restores. A null part is not changed. */
   leaves: WantedState;
   to: WantedState;
-  /** Why it cannot return. Catch-up still returns the part that can. */
+  /** Why the host cannot be fully rolled back. Catch-up still rolls back the other part. */
   obstacle: Obstacle | null;
   isUncertain: boolean;
 };
 
-/** `isOwn`: of the rollout that is rolled back. */
+/** `isOwn`: the target belongs to the rollout that is rolled back, and not to a later one. */
 type PastTarget = {
   isOwn: boolean;
   isNewcomer: boolean;
@@ -34,18 +37,18 @@ type PastTarget = {
   hasReturned: boolean;
 } & Record<"from" | "to" | "back", WantedState>;
 export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
-  /** It is in the rollout's fleet, under whichever name. */
+  /** The host is in the rollout's fleet, even if that fleet has been renamed. */
   isMember: boolean;
   /** The host's targets in the rollout and the later ones, oldest first. */
   targets: readonly PastTarget[];
-  /** What catch-up has sent it since the rollout was planned. */
+  /** The versions and configuration hashes that catch-up has sent the host since the rollout was planned. */
   caughtUp: readonly string[];
   hasSpread: boolean;
-  /** Of a host that joined later: the versions of the undone rollouts. */
+  /** For a host that joined after the rollout was planned: the versions of the undone rollouts. Otherwise empty. */
   joinedWith: readonly string[];
   /** The fleet's good state from before the rollout, rendered for this host. */
   baseline: () => WantedState | null;
-  /** Its configuration has all settings of the rollout. */
+  /** Whether the host's configuration has all settings that the rollout changed. */
   keepsChange: () => boolean;
 };
 
@@ -59,7 +62,7 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
     if (own !== null && (first?.isNewcomer === true || !caughtUp.includes(value))) return own;
     return host.baseline()?.[part] ?? own ?? (part === "version" && caughtUp.includes(value) ? host.stepDown : null);
   };
-  // A first configuration has no earlier one, but the later ones can return to it.
+  // A first configuration cannot be rolled back, but later configurations can be rolled back to it.
   const initial = isMember && first?.to.config !== (incoming?.config ?? runs.config) ? first?.to.config : null;
   const before = { version: beforeIn("version"), config: beforeIn("config") ?? initial ?? null };
   const isBrought = (part: keyof WantedState, value: string): boolean =>
@@ -75,8 +78,8 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
       return isMember ? value !== host.baseline()?.[part] : value === from[part];
     });
   if (isMember) return { before, isUndone: isBrought };
-  // In another fleet a host returns as a whole, because a mix of both fleets' states has never run.
-  // A former target returns whichever fleet gave it the change.
+  // A host in another fleet rolls back both parts, because a mix of both fleets' states has never run.
+  // A former target is rolled back no matter which fleet gave it the change.
   const open = targets.filter(({ hasReturned }) => !hasReturned);
   const isChange = (part: keyof WantedState, value: string): boolean =>
     value !== before[part] && (isBrought(part, value) || open.some(({ to }) => to[part] === value));
@@ -88,7 +91,7 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
   return { before, isUndone: () => hasChange };
 }
 
-/** Undefined: the host does not have the change. */
+/** Returns undefined if the host does not have the change. */
 export function planReturn(host: RollbackHost): HostReturn | undefined {
   const { uid, hostName, isConnected, runs, incoming, before, isUndone } = host;
   const leavesIn = (part: keyof WantedState): string | null =>
@@ -119,7 +122,7 @@ export type ReturnGroup = {
 };
 const NAMED_HOSTS = 10;
 
-/** Hosts with the same outcome. Those that cannot return come first. */
+/** Groups hosts by outcome. Groups that cannot be rolled back come first. */
 export function groupReturns(returns: readonly HostReturn[]): ReturnGroup[] {
   const keyOf = ({ runs, to, obstacle, isUncertain }: HostReturn): string =>
     JSON.stringify([runs.version, to.version, to.config !== null, obstacle, isUncertain]);

@@ -17,7 +17,7 @@ export type FrozenWave = {
   selector: Selector | null;
   approval: Approval;
   bakeMs: number;
-  /** Absent if it has none. */
+  /** Absent if the wave has no analysis. */
   analysis?: FrozenCheck[];
 };
 export type Window = RolloutPolicy["spec"]["maintenanceWindows"][number];
@@ -25,20 +25,23 @@ export type FrozenPolicy = {
   name: string;
   waves: FrozenWave[];
   maxConcurrent: Share;
-  /** A label. Only hosts with one of its values are in flight at a time. */
+  /** A label key. All hosts in flight at one time have the same value for it. */
   failureDomain?: string;
   healthWaitMs: number;
   targetTimeoutMs: number;
   targetMaxTimeMs: number | null;
-  /** Absent: data flow is not checked. */
+  /** If absent, data flow is not checked. */
   dataFlow?: FlowPolicy;
   threshold: { wave: Share | null; rollout: Share | null };
   onThreshold: "pause" | "abort" | "rollback";
-  /** `afterMs` null waits for ever. */
+  /** If `afterMs` is null, a wave waits for offline hosts indefinitely. */
   offline: { action: "skip" | "wait"; afterMs: number | null };
   onNewChange: "supersede" | "queue";
   windows: Window[];
-  /** A host begins only if it is expected to finish before the window closes. Absent in rows of 0.1.0: false. */
+  /**
+   * A host begins only if it is expected to finish before the window closes. Absent, meaning false, in rows written by
+   * 0.1.0.
+   */
   finishInWindow?: boolean;
   spacingMs: number;
   approvalTimeoutMs: number | null;
@@ -79,7 +82,9 @@ export function freezePolicy(name: string, spec: RolloutPolicy["spec"]): FrozenP
   };
 }
 
-/** A revert is as fast as a rollback: one wave, no approval, no window, and a person decides after too many failures. */
+/**
+ * A revert is as fast as a rollback: one wave, no approval, no window, and an operator decides after too many failures.
+ */
 export const revertPolicy = ({ dataFlow: _unchecked, ...policy }: FrozenPolicy): FrozenPolicy => ({
   ...policy,
   waves: [restWave([])],

@@ -2,22 +2,26 @@ import { expect, test } from "vitest";
 import { readControlRequest, recordedName } from "./read-control-request.ts";
 
 test.each<[string, unknown, object]>([
-  ["nothing", undefined, {}],
+  ["no content", undefined, {}],
   ["null", null, {}],
   ["all fields", { by: "a", reason: "b", wave: "c", request: "d" }, { by: "a", reason: "b", wave: "c", request: "d" }],
-  ["the name of an extra field, never its value", { by: "a", token: "s3cret" }, { by: "a", extraKeys: ["token"] }],
+  [
+    "an extra field, keeping its name but not its value",
+    { by: "a", token: "s3cret" },
+    { by: "a", extraKeys: ["token"] },
+  ],
   ["a field named like a property of every object", { constructor: 1 }, { extraKeys: ["constructor"] }],
   ["null in a field", { wave: null }, {}],
   ["inherited fields", Object.create({ wave: "rest" }), {}],
-])("%s is read", (_what, sent, read) => expect(readControlRequest(sent)).toEqual(read));
+])("reads a payload with %s", (_what, sent, read) => expect(readControlRequest(sent)).toEqual(read));
 
 test.each<[string, unknown, string]>([
   ["a text", "approve it", "an object"],
   ["a list", ["rest"], "an object"],
   ["a number for a wave", { wave: 2 }, "wave must be a string"],
   ["an object for a name", { by: { name: "ada" } }, "by must be a string"],
-  ["a reason without end", { reason: "x".repeat(2_001) }, "reason must be a string of at most 2000"],
-])("%s is refused, and says why", (_what, sent, why) => expect(readControlRequest(sent).unreadable).toContain(why));
+  ["a reason that is too long", { reason: "x".repeat(2_001) }, "reason must be a string of at most 2000"],
+])("refuses %s, and says why", (_what, sent, why) => expect(readControlRequest(sent).unreadable).toContain(why));
 
 test("at most 20 extra keys are listed, and the rest is counted", () => {
   const sent = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`k${i}`, i]));

@@ -6,11 +6,11 @@ export type ReadRequest = {
   by?: string;
   reason?: string;
   wave?: string;
-  /** Row that the API wrote. */
+  /** The ID of the control request that the API stored. */
   request?: string;
   /** Names of the other fields, for the audit log. Their values may be secrets and are never read. */
   extraKeys?: string[];
-  /** Why it cannot be obeyed. */
+  /** Why the message is invalid. If set, it must not be applied. */
   unreadable?: string;
 };
 

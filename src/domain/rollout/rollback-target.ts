@@ -1,11 +1,14 @@
-/** Which earlier version a host can return to. By default, its updater goes down only to the one that it ran just before. */
+/**
+ * Which earlier version a host can be rolled back to. By default, its updater downgrades only to the version that the
+ * host ran just before.
+ */
 import { compareVersions } from "../updater/version.ts";
 import type { TargetChange } from "./attempt/attempt-facts.ts";
 
 export type Downgrades = {
   /** The version that the host ran before its present one. */
   stepDown: string | null;
-  /** Null or absent: its updater does not report that setting. */
+  /** The updater's `update.allowDowngrade` setting. Null or absent if the updater does not report it. */
   allowsDowngrade?: boolean | null;
 };
 export const OBSTACLES = ["downgrade_refused", "no_archive", "no_earlier_state"] as const;
@@ -13,7 +16,10 @@ export type Obstacle = (typeof OBSTACLES)[number];
 /** `isUncertain`: the updater refuses this version unless it allows downgrades, which the server cannot see. */
 export type RollbackTarget = { version: string; obstacle: Obstacle | null; isUncertain: boolean };
 
-/** A host that skipped the good version returns to its own, and catches up from there. */
+/**
+ * A host that skipped the last known good version is rolled back to its own previous version, and catches up from
+ * there.
+ */
 export function rollbackTargetFor(
   good: string,
   runs: string,
@@ -44,7 +50,10 @@ export const losesRollbackTarget = (good: string, runs: string, next: string, ho
 export type GoodVersion = Downgrades & { version: string; config: string | null };
 export type StepBack = Pick<TargetChange, "fromVersion" | "toVersion" | "fromConfig" | "toConfig">;
 
-/** The return that a host makes before it gets `next`. The configuration returns too, because it may need its version. */
+/**
+ * The rollback that a host needs before it gets `next`, to keep its last known good version within reach. The
+ * configuration is rolled back too, because it may depend on the version.
+ */
 export function stepBackOf(
   { version, config, good }: { version: string; config: string | null; good: GoodVersion | null },
   next: string | null,

@@ -10,7 +10,7 @@ test.each([
   ["10%", 1, 1, true],
   [1, 1, 1, false],
   ["100%", 4, 4, false],
-] as const)("%s of %i targets with %i failures [V15]", (share, size, failures, broken) => {
+] as const)("evaluates a threshold of %s for %i targets with %i failures [V15]", (share, size, failures, broken) => {
   const tally = { size, failures };
   const verdict = evaluateThreshold({ wave: shareOf(share), rollout: null }, { wave: tally, rollout: tally });
   expect(verdict.broken).toBe(broken);
@@ -26,7 +26,7 @@ test("each threshold that is given is checked", () => {
   if (verdict.broken) expect(describeThreshold(verdict)).toMatch(/\b2\b.*rollout.*\b1\b/);
 });
 
-test("without any threshold nothing stops it", () => {
+test("without a threshold, failures never stop a rollout", () => {
   const tally = { size: 3, failures: 3 };
   expect(evaluateThreshold({ wave: null, rollout: null }, { wave: tally, rollout: tally })).toEqual({ broken: false });
 });

@@ -2,7 +2,10 @@
 import { allowDown, type Share } from "../gitops/share.ts";
 import { plural } from "../plural.ts";
 
-/** Targets in play at the start, and how many of them failed, rolled back or regressed since the counts began. */
+/**
+ * `size`: the number of targets at the start. `failures`: how many of them failed, rolled back or regressed since the
+ * counts began.
+ */
 export type Tally = { size: number; failures: number };
 export type Threshold = { wave: Share | null; rollout: Share | null };
 export type ThresholdVerdict =
@@ -21,16 +24,17 @@ export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; 
   return { broken: false };
 }
 
-/** Fewer failures are more likely faults of their hosts. */
+/** Fewer failures than this more likely come from the hosts than from the earlier state. */
 const LEAST_FAILED_RETURNS = 3;
 
 /**
- * A rollback or a revert continues past hosts that cannot return, because stopping leaves the others with the bad change. It
- * stops only if the earlier state itself looks broken. `working`: hosts that have returned, or are returning and have not failed.
+ * A rollback or a revert continues past hosts on which it fails, because stopping leaves the others with the bad
+ * change. It stops only if the earlier state itself looks broken. `working`: hosts that are rolled back, or are rolling
+ * back and have not failed.
  */
 export function evaluateReturns(threshold: Threshold, tally: Tally & { working: number }): ThresholdVerdict {
   if (tally.failures < LEAST_FAILED_RETURNS || tally.failures <= tally.working) return { broken: false };
-  // Going back has no waves: the share of a wave is taken of all that return.
+  // A rollback has no waves, so the wave threshold applies to all of its hosts.
   const verdict = evaluateThreshold(threshold, { wave: tally, rollout: tally });
   return verdict.broken ? { ...verdict, of: "return" } : verdict;
 }

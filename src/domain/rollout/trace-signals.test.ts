@@ -13,7 +13,7 @@ const run = (letters: string, more: { reset?: [string, number]; next?: string } 
 });
 
 test.each<[string, RunLog, Record<string, RunLog>, string[]]>([
-  ["no reset", run("awub"), {}, ["signal/R/1 new", "wake/R/1 new", "unknown/R/1 new", "signal/R/2 new"]],
+  ["there was no reset", run("awub"), {}, ["signal/R/1 new", "wake/R/1 new", "unknown/R/1 new", "signal/R/2 new"]],
   [
     "an equal signal after the reset is a new one",
     run("aa", { reset: ["A", 1] }),
@@ -51,12 +51,12 @@ test.each<[string, RunLog, Record<string, RunLog>, string[]]>([
     { A: run("abc") },
     ["signal/A/1 inherited", "signal/R/2 untraced", "signal/R/3 untraced"],
   ],
-])("%s [V21]", async (_what, log, others, origins) => {
+])("traces each signal to its origin: %s [V21]", async (_what, log, others, origins) => {
   const traced = await traceSignals("R", log, async (id) => others[id]);
   expect(traced.map(({ key, arrival }) => `${key} ${arrival}`)).toEqual(origins);
 });
 
-test("a key is read back", () => {
+test("parseSignalKey parses a signal key, and rejects other keys", () => {
   expect(parseSignalKey(signalKey("unknown", "r-1", 12))).toEqual({ kind: "unknown", run: "r-1", ordinal: 12 });
   expect(parseSignalKey("cancel/r-1")).toBeUndefined();
 });

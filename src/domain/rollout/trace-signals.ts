@@ -15,7 +15,7 @@ export type RunLog = {
   reset: { baseRun: string; signals: number; updateIds: string[] } | null;
   continuedAs: string | null;
 };
-/** Undefined: Temporal no longer has the run. */
+/** Returns undefined if Temporal no longer has the run. */
 export type ReadRunLog = (run: string) => Promise<RunLog | undefined>;
 
 /** `new`: sent to this run. `inherited`: sent to an earlier run. `untraced`: inherited, but the original was not found. */

@@ -3,9 +3,9 @@ import type { Lack } from "./holds.ts";
 
 export type GateVerdict =
   | { is: "pass" }
-  /** The wave continues and bakes, but does not end. `untilMs`: ask the gate again then at the latest. */
+  /** The wave continues and bakes, but does not end. `untilMs`: the latest time at which to evaluate the gate again. */
   | { is: "wait"; untilMs: number | null }
-  /** Pauses the rollout until the verdict changes or a person resumes. */
+  /** Pauses the rollout until the verdict changes or an operator resumes. */
   | { is: "hold"; reason: string; lacks?: Lack };
 
 /** The first hold, or else the wait that ends first. */

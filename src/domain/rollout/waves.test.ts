@@ -29,7 +29,7 @@ describe("shares are cumulative and rounded up [F1]", () => {
     [3, [1, 1, 1]],
     [7, [1, 3, 3]],
     [10, [1, 4, 5]],
-  ])("10%%, 50%%, 100%% of %i", (count, sizes) => {
+  ])("waves of 10%%, 50%% and 100%% split %i hosts as expected", (count, sizes) => {
     expect(previewWaves(rules("10%", "50%", "100%"), members(count))).toEqual(sizes);
   });
 
@@ -53,7 +53,7 @@ describe("shares are cumulative and rounded up [F1]", () => {
 });
 
 describe("wave membership", () => {
-  test("what earlier waves took counts; cancelled targets do not", () => {
+  test("hosts of earlier waves count toward a wave's share, and cancelled targets do not", () => {
     const now = members(10, (i) => ({ state: i === 0 ? "taken" : i === 1 ? "out" : "free" }));
     expect(pickWave({ k: 1, upTo: shareOf("50%"), selects: false, last: false }, now)).toEqual([
       "h2",
@@ -63,7 +63,7 @@ describe("wave membership", () => {
     ]);
   });
 
-  test("a wave with a selector takes matching targets only, its share is of those", () => {
+  test("a wave with a selector takes its share of the matching targets only", () => {
     const now = members(10, (i) => ({ matches: i >= 6 ? [0] : [] }));
     expect(pickWave({ k: 0, upTo: shareOf("50%"), selects: true, last: false }, now)).toEqual(["h6", "h7"]);
     expect(pickWave({ k: 0, upTo: null, selects: true, last: false }, now)).toHaveLength(4);
@@ -76,7 +76,7 @@ describe("wave membership", () => {
     expect(pickWave({ k: 0, upTo: shareOf("100%"), selects: false, last: false }, now)).not.toContain("h8");
   });
 
-  test("the order is the plan's, not the list's", () => {
+  test("hosts are picked in the plan's order, not in the order of the input", () => {
     const now = members(4, (i) => ({ ord: 3 - i }));
     expect(pickWave({ k: 0, upTo: shareOf(2), selects: false, last: false }, now)).toEqual(["h3", "h2"]);
   });

@@ -9,19 +9,19 @@ import type { FrozenPolicy } from "./policy.ts";
 export type WaveRule = { k: number; upTo: Share | null; selects: boolean; last: boolean };
 export type Member = {
   host: string;
-  /** Frozen order of the plan. */
+  /** The host's position in the plan's fixed order. */
   ord: number;
-  /** Waves whose selector it matched when it was planned. */
+  /** The waves whose selector the host matched when it was planned. */
   matches: readonly number[];
   joined: boolean;
   isOffline?: boolean;
-  /** It went offline within the grace period, so it will probably return. */
+  /** The host went offline within the grace period, so it will probably reconnect. */
   isExpected?: boolean;
-  /** Its collector is down or unhealthy, and no unfinished change can be the cause. */
+  /** The collector is down or unhealthy, and no unfinished change can be the cause. */
   isUnhealthy?: boolean;
-  /** It has an unfinished earlier change, so it goes first. */
+  /** The host has an unfinished earlier change, so it goes first. */
   wasChanged?: boolean;
-  /** The streams with traffic on it that the change touches and no changed host has delivered. */
+  /** The streams with traffic on this host that the change touches and no changed host has delivered. */
   tests?: readonly string[] | undefined;
   /** `free`: no wave has taken it yet; `out`: cancelled, moved, deleted or left, so it counts for nothing. */
   state: "free" | "taken" | "out";
@@ -55,7 +55,7 @@ function pickFrom({ k, upTo, selects, last }: WaveRule, inPlay: readonly Member[
   return withTesters(free, Math.max(0, upToCount - (pool.length - free.length)));
 }
 
-/** The first `count` hosts, except that the fewest hosts that test the most streams take their places. */
+/** Picks `count` hosts. It prefers a few hosts that together test the most streams, and fills up in order. */
 function withTesters(free: readonly Member[], count: number): Member[] {
   const usable = free.filter((it) => rankOf(it) === 0);
   const chosen = new Set(usable.filter((it) => it.wasChanged === true).slice(0, count));
@@ -79,8 +79,8 @@ function withTesters(free: readonly Member[], count: number): Member[] {
 const USUAL_SHARE_OFFLINE = 0.1;
 
 /**
- * Whether the wave would be another one if the hosts that have just gone offline never returned. Starting it then would make it
- * too small after a restart of the server, or too large after a scale-in.
+ * Whether the wave would get different hosts if the hosts that have just gone offline never returned. Starting it then
+ * would make it too small after a restart of the server, or too large after a scale-in.
  */
 export function dependsOnExpected(rule: WaveRule, members: readonly Member[]): boolean {
   const inPlay = inOrderOf(members);
@@ -99,26 +99,29 @@ export function dependsOnExpected(rule: WaveRule, members: readonly Member[]): b
 /** A wave's wait for expected hosts, and when they are counted again. */
 type StartWait = { sinceMs: number; recountMs: number };
 const RECOUNT_MS = 10_000;
-/** A count this late means that a pause or an outage has interrupted the wait. */
+/** A recount that is overdue by this long means that a pause or an outage has interrupted the wait. */
 const INTERRUPTED_MS = 60_000;
 
 /** A wave never waits longer for hosts before its start than its policy waits for them afterwards. */
 export const startWaitMs = ({ afterMs }: FrozenPolicy["offline"]): number => Math.min(GRACE_MS, afterMs ?? GRACE_MS);
 
-/** Null: the wave has waited long enough. */
+/** Returns null once the wave has waited long enough. */
 export function continueWait(before: StartWait | null, nowMs: number, waitMs = GRACE_MS): StartWait | null {
   const sinceMs = before === null || nowMs - before.recountMs > INTERRUPTED_MS ? nowMs : before.sinceMs;
   return nowMs - sinceMs >= waitMs ? null : { sinceMs, recountMs: nowMs + Math.min(RECOUNT_MS, waitMs) };
 }
 
-/** Connected hosts that replace those that have left a wave. It needs one host even if earlier waves cover its share. */
+/**
+ * Connected hosts that replace those that have left a wave. The wave needs one host even if earlier waves cover its
+ * share.
+ */
 export function pickReplacements(rule: WaveRule, members: readonly Member[], remaining: number): string[] {
   const usable = members.filter(({ state, isOffline }) => state === "taken" || isOffline !== true);
   const picked = pickWave(rule, usable);
   return picked.length + remaining > 0 ? picked : pickWave({ ...rule, upTo: null }, usable).slice(0, 1);
 }
 
-/** Hosts of all waves when they start one after the other from here: what plan and preview show. */
+/** The hosts of each wave, if the waves started one after another now. The plan and the preview show this. */
 export function assignWaves(rules: readonly WaveRule[], members: readonly Member[]): string[][] {
   const now = inOrderOf(members).map((member) => ({ ...member }));
   return rules.map((rule) =>
@@ -136,7 +139,10 @@ export const previewWaves = (rules: readonly WaveRule[], members: readonly Membe
 /** Target counts: assigned to a wave, unassigned, and unassigned because they joined after the plan. */
 export type MemberCounts = { taken: number; free: number; freeJoined: number };
 
-/** As `previewWaves`, where no rule selects and all hosts are connected: then numbers are enough, and ten thousand rows need not be read. */
+/**
+ * Like `previewWaves`, but from counts alone, so that no target rows are read. Valid only if no wave has a selector and
+ * all hosts are connected.
+ */
 export function previewCounts(rules: readonly WaveRule[], counts: MemberCounts): number[] {
   const pool = counts.taken + counts.free;
   let { free, freeJoined } = counts;

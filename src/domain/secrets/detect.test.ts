@@ -21,7 +21,7 @@ const configOf = (settings: string, secret = ""): PlainMap => ({
 });
 
 const FRAGMENT = /QZ|ZQ/;
-/** Every part between two special characters is recognizable. */
+/** Secrets in which `QZQ` surrounds each special character, so that `FRAGMENT` detects any leaked part. */
 const secretWith = (characters: string): fc.Arbitrary<string> =>
   fc
     .array(fc.constantFrom(...characters.split("")), { minLength: 1, maxLength: 5 })
@@ -77,7 +77,7 @@ describe("import replaces exactly the secret, and no view keeps a fragment", () 
     [`statements: ['set(log.attributes["api_key"], "§")']`, "123"],
     ["args: ['-Ddb.password=§']", USUAL],
     [`body: '{"user": "ana", "password": "§"}'`, USUAL],
-  ])("%s", (settings, characters) => {
+  ])("with the settings %s", (settings, characters) => {
     const check = (secret: string): void => {
       const config = configOf(settings, secret);
       const found = findSecrets(config, false);
@@ -195,7 +195,7 @@ it.each([
   ["x", " old password: QZ", " old password: REMOVED"],
   ["x", " TOKEN: ask the platform team\n token: <yours>\n token: ${env:T}", undefined],
   ["tokens", " rotated monthly", undefined],
-])("a comment below %s loses only its secret: %j", (key, comment, expected) => {
+])("scrubbing a comment below the key %s removes only secrets: %j", (key, comment, expected) => {
   const yaml = `${key}:\n${comment.replaceAll(/^/gm, "  #")}\n`;
   expect(commentScrubber(yaml, [])(comment)).toBe(expected ?? comment);
 });
@@ -207,7 +207,7 @@ it.each([
   ["attributes: [{key: password, value: '${env:P:-§}'}]", "QZQ QZQ", "[masked]"],
   [`statements: ['set(attributes["password"], "§")']`, "swordfish", "[masked]"],
   ["attributes: [{key: password, value: §}]", "REDACTED", "REDACTED"],
-])("a record from %s shows %s as %s", (settings, value, shown) => {
+])("with the settings %s, a telemetry record shows the value %s as %s", (settings, value, shown) => {
   const known = knownSecrets([{ kind: "Blueprint", spec: { config: configOf(settings, value) } } as GitObject]);
   expect(maskInText(`+ password: ${value}`, known)).toBe(`+ password: ${shown}`);
 });

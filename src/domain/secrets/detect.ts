@@ -38,7 +38,10 @@ const MAY_BE_REFERENCE = /^(?:\$[A-Z_][A-Z\d_]*|`[^`]+`)$/;
 /** The rules see a reference or a template as a run of NUL characters, so that positions stay the same. */
 const blank = ({ length }: string): string => "\0".repeat(length);
 
-/** Finds the secrets in one value of a configuration. References and templates name a secret, and are none. */
+/**
+ * Finds the secrets in one value of a configuration. References and templates only point to a secret, so they do not
+ * count.
+ */
 export function findInValue(text: string, place: Place): Span[] {
   const plain = place.hasTemplates ? text.replaceAll(TEMPLATE, blank) : text;
   const references = spansOf(plain, REFERENCE, "possible").filter(({ start, end }) => end - start > "$$".length);

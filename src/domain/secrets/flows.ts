@@ -6,7 +6,7 @@ import { isCertain, replaceRanges } from "./spans.ts";
 const READ = /\bparameters((?:\.\w+|\[["'][^"']+["']\])+)/g;
 /** These tags choose a branch and print nothing. */
 const CONDITION = /^\{%-?\s*(?:if|elsif|unless|case|when)\b/;
-/** A list with more such templates is masked as a whole. */
+/** If a setting, such as a list, has more distinct prefixes than this, its values are masked entirely. */
 const MAX_PREFIXES = 20;
 
 /** One parameter in one template. `place` is what the parameter fills, and `prefix` the text before the first tag. */
@@ -33,7 +33,7 @@ export function flowsOf(values: Iterable<Value>, earlier?: Flows): Flows {
 function usesIn({ text, place }: Value): Use[] {
   if (!text.includes("parameters")) return [];
   const tags = [...text.matchAll(TEMPLATE)];
-  // Fill in each tag, and see whether the detector takes the filling for a secret.
+  // Replace each tag with filler text, and check whether the detector reports the filler as a secret.
   const filled = text.replaceAll(TEMPLATE, ({ length }) => "x".repeat(length));
   const spans = findInValue(filled, place);
   const [certain = "", possible = ""] = [spans.filter(isCertain), spans].map((some) =>

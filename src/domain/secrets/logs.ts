@@ -10,7 +10,7 @@ const LOGIN = /(?<![^\s("=])(?![a-z+]+:\/\/)[^\s:@="(]+:[^\s"]{1,512}@/g;
 const KEY = /(?<![\w.-])([\w.-]+)(?:\\*["'])?(?:=|:(?!:) ?)/g;
 const MARKED_VALUE = /\0(?:\\+".*?(?:\\"|$)|"(?:[^"\\]|\\.)*"?|'[^']*'?|\w+\([^)]*\)?|[^\s"]*)/g;
 
-/** For a host, which has already replaced the values that it knows. */
+/** Masks a log line on a host, where the secret values that the host knows have already been replaced. */
 export const maskLogLine = (text: string): string =>
   maskInText(text.replace(/^[A-Za-z0-9+/]{60,}=*$/, MASK))
     .replaceAll(LOGIN, `${MASK}@`)
@@ -18,11 +18,14 @@ export const maskLogLine = (text: string): string =>
     .replaceAll(MARKED_VALUE, MASK)
     .replaceAll(/[\w+=-]{20,}/g, (word) => (looksGenerated(word) ? MASK : word));
 
-/** For the server, which does not know the host's secrets. It also masks quoted values and every unusual word. */
+/**
+ * Masks log text on the server, which does not know the host's secrets. It also masks quoted values and every unusual
+ * word.
+ */
 export const redactLogText = (text: string): string =>
   printable(maskLogLine(maskQuoted(text))).replaceAll(/[\w+=~%!$*^#-]{8,}/g, (word) => (isUnusual(word) ? MASK : word));
 
-/** For our own log, where a library's error can quote a secret. The line stays JSON. */
+/** Masks a line of Myriarch's own log, where a library's error can quote a secret. The result is still valid JSON. */
 export const maskJsonLine = (line: string, mask: string): string =>
   line.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (quoted) => {
     if (/^"[A-Za-z\d:.]{0,40}"$/.test(quoted)) return quoted;
@@ -31,13 +34,16 @@ export const maskJsonLine = (line: string, mask: string): string =>
     return secrets.length === 0 ? quoted : JSON.stringify(replaceRanges(text, secrets, () => mask));
   });
 
-/** `password=x` and `api_key: x`. In `extensions::bearertokenauth: no token`, the word before the colon is no key. */
+/**
+ * Marks the values in `password=x` and `api_key: x` for masking. In `extensions::bearertokenauth: no token`, the word
+ * before the colon is a component, not a key.
+ */
 const markSecretValue = (whole: string, key: string): string =>
   isSecretKey(key) && (whole.endsWith("=") || !/auth$/i.test(key)) ? `${whole}\0` : whole;
 
-/** An unclosed quote runs to the end of the text. An apostrophe inside a word opens none. */
+/** An unclosed quote runs to the end of the text. An apostrophe inside a word does not open a quote. */
 const QUOTED = /"(?:[^"\\]|\\[^])*(?:"|\\?$)|`[^`]*(?:`|$)|(?<!\w)'[^']*(?:'|$)/g;
-/** Where a collector quotes the name of a component, pipeline or key, not a value. */
+/** Phrases after which a collector quotes the name of a component, pipeline or key, and not a value. */
 const BEFORE_NAME =
   /(?:configuration for|unknown type:|for id:|failed to (?:create|start|build)|data type|pipeline|receiver|processor|exporter|connector|extension) $/;
 const NAME = /^.[\w./[\]:-]{0,100}.$/;

@@ -22,7 +22,7 @@ const POSSIBLE =
 /** `clientSecret` and `Client-Secret` become `client_secret`. */
 export const normalized = (name: string): string => name.replaceAll(/(?<=[a-z\d])(?=[A-Z])|[. -]/g, "_").toLowerCase();
 
-/** `token_file` and `token_url` say where a secret is. */
+/** `token_file` and `token_url` describe a secret, and do not contain one. */
 export const describesSecret = (name: string): boolean =>
   /(?:file|filename|key_name|path|header|type|url|endpoint|ttl|expiry|scheme)$/i.test(name);
 
@@ -40,7 +40,7 @@ export const isSecretKey = (name: string): boolean => certaintyOfName(name) !== 
 export const certaintyOfHeader = (name: string): Certainty =>
   /token|secret|passw|auth(?!ority)|cookie|key$/i.test(name) ? "certain" : (certaintyOfName(name) ?? "possible");
 
-/** Names that are ordinary except below this parent. Both are normalized. */
+/** Whether a name is a secret only below this parent, such as `key` below `api`. Both arguments must be normalized. */
 export const isSecretField = (parent: string, name: string): boolean =>
   /^(?:(?:api|tls_config|solarwindsapmsettings(?:\/.*)?) key|htpasswd inline|required_header value|sasl_xauth2 bearer|tpm (?:owner_)?auth)$/.test(
     `${parent} ${name}`,

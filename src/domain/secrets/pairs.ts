@@ -11,7 +11,7 @@ const UNTIL = {
   comma: /(?:(?:Bearer|Basic) )?\S*?(?=,[\w.-]+=|\s|$)/y,
   space: /(?:(?:Bearer|Basic) )?.*?(?=(?<!\\)\s|$)/my,
 };
-/** A regular expression, or what replaces its match. */
+/** Matches values that look like a regular expression or its replacement, and so are not secrets. */
 const PATTERN = /^(?:[([\\]|\.[*+]|\*\*|\$+\{?\d|%s|["'](?:[,)]|$))/;
 
 /** `key` is the normalized key of the setting, if the text is one. */

@@ -1,4 +1,4 @@
-/** What the position of a value in a configuration or a Git object says about it. */
+/** Decides from a value's position in a configuration or Git object whether it is a secret. */
 import {
   certaintyOfHeader,
   certaintyOfName,
@@ -27,7 +27,7 @@ export type Place = {
   key: string;
   /** Set if the whole value is a secret. */
   certainty: Certainty | undefined;
-  /** The value of `{key: password, value: …}`, which is a secret or a placeholder for one. */
+  /** True for the value of `{key: password, value: …}`, which is a secret or a placeholder for one. */
   isAttribute: boolean;
   isItem: boolean;
   /** Whether `{{ … }}` is a template here. */
@@ -108,14 +108,17 @@ function certaintyOf(parent: Place, key: string, label: string | undefined): Cer
   return certaintyOfName(key) ?? (inherits ? "possible" : undefined);
 }
 
-/** A value with several uses is as secret as the highest of them. */
+/** Ranks places by how secret their value is. A value that is used in several places gets the highest rank. */
 export function rankOf({ certainty, key }: Place): number {
   if (certainty !== undefined) return certainty === "certain" ? 3 : 2;
   const hasSecretFields = ["key", "inline", "value"].some((name) => isSecretField(key, name));
   return hasSecretFields || isHeadersKey(key) || isConnectionKey(key) ? 1 : 0;
 }
 
-/** `field` is of log operators, `new_label` of metrics_transform, and `target_label` of Prometheus relabeling. */
+/**
+ * Keys that name a sibling value. Log operators use `field`, metrics_transform uses `new_label`, and Prometheus
+ * relabeling uses `target_label`.
+ */
 export const LABEL_KEYS: readonly string[] = ["name", "key", "field", "new_label", "target_label"];
 
 /** The name in a field such as `resource["api.token"]`. */

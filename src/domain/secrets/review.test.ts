@@ -22,7 +22,7 @@ test.each([
   "endpoint: https://a.test/ingest/9f86d081884c7d659a2feaa0c55ad015",
   "endpoint: https://a.test/?key=a1b2c3d4e5f6",
   "pass: swordfish",
-])("%s is listed", (settings) => {
+])("the setting %s is listed for review", (settings) => {
   expect(listed(settings)).toBe(1);
 });
 
@@ -39,6 +39,6 @@ test.each([
   "{max_tokens: 100, token_refresh: 1h30m0s, bearer_token_file: /run/token, access_token_passthrough: true}",
   "metrics: [ApproximateNumberOfMessagesNotVisible, container_cpu_cfs_throttled_periods_total]",
   `ca_pem: "-----BEGIN CERTIFICATE-----\\nMIIB9f86d081884c7d659a2feaa0\\n-----END CERTIFICATE-----"`,
-])("%s is not listed", (settings) => {
+])("the setting %s is not listed for review", (settings) => {
   expect(listed(settings)).toBe(0);
 });

@@ -1,4 +1,4 @@
-/** Finds the values that are too uncertain to replace, and too suspicious to commit without a look. */
+/** Finds the values that are too uncertain to replace, and too suspicious to commit without a review. */
 import { findInAssignments, isPlaceholder, SCHEME } from "./attributes.ts";
 import { findInValue, type Value } from "./detect.ts";
 import { certaintyOfName, describesSecret, looksGenerated } from "./names.ts";
@@ -8,7 +8,7 @@ import { isCertain } from "./spans.ts";
 const IS_COMPUTED = /^(?:\$[A-Z_][A-Z\d_]*|`[^`]+`|EXPR\(.*\)|\$+\{?\d\}?)$/;
 const REFERENCE = /\$\{[\w.]+(?::(?!-)(?![\w.]+:-)[^{}]*)?\}/g;
 const CERTIFICATE = /-----BEGIN (?:CERTIFICATE|PUBLIC KEY)-----[^]*?(?:-----END|$)/g;
-/** Clouds generate these names. */
+/** Host names and IDs that cloud providers generate. They look random, but are not secret. */
 const HOST_OR_ID = /(?::\/\/|@)[\w.-]+|[\w-]{1,63}(?:\.[\w-]{1,63}){1,8}:\d+|\b(?:arn|sha256):\S+/g;
 /** The values of these settings look random, and are public. */
 const IDENTIFIER =
@@ -31,20 +31,23 @@ export function needsReview(value: Value): boolean {
 const isNamedSecret = ({ place }: Value): boolean =>
   place.certainty === "certain" || (place.certainty !== undefined && certaintyOfName(place.name) !== undefined);
 
-/** The name says "secret", so only a form that says otherwise clears the value: a count, a duration, a path or a prefix. */
+/** A value under a secret's name is suspect, unless it looks like a count, a duration, a path or a prefix. */
 function mayBePassword(part: string, { text, place }: Value): boolean {
   if (text.includes("${") && !text.includes(":-")) return mayBeToken(part, { text, place });
   return place.isAttribute || (part.length >= 6 && !/^(?:[\d.]+[a-zµ]{1,2})+$|^\.{0,2}\/|^https?:/.test(part));
 }
 
-/** A header with an ordinary name, a user name, or a parameter such as `?key=`. Most are words, such as a tenant. */
+/**
+ * Whether an ordinary header, a user name or a parameter such as `?key=` looks like a token. Most such values are plain
+ * words, such as a tenant name.
+ */
 const mayBeToken = (part: string, { place }: Value): boolean =>
   !IDENTIFIER.test(place.name) && !/org-?id$/i.test(place.name) && /^[\w+/=.~-]{12,}$/.test(part) && isMixed(part);
 
 /** Words and names rarely switch between letters and digits. */
 const isMixed = (word: string): boolean => (word.match(/[a-z](?=\d)|\d(?=[a-z])/gi)?.length ?? 0) >= 3;
 
-/** A token under an ordinary name. */
+/** Whether a value under an ordinary name contains a word that looks like a generated token. */
 function hasGeneratedWord({ text, place }: Value): boolean {
   if (IDENTIFIER.test(place.name) || (describesSecret(place.name) && !/url$|endpoint$/i.test(place.name))) return false;
   const literal = text.replaceAll(REFERENCE, " ").replaceAll(CERTIFICATE, " ").replaceAll(HOST_OR_ID, " ");

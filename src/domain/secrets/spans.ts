@@ -55,7 +55,7 @@ export function matchAt(pattern: RegExp, text: string, at: number): string {
   return pattern.exec(text)?.[0] ?? "";
 }
 
-/** Shorter values appear everywhere by chance. */
+/** Shorter secrets are not searched for, because they would match unrelated text. */
 export const MIN_KNOWN_CHARS = 6;
 
 /** Finds any of the values in one pass over a text. */

@@ -120,7 +120,7 @@ function findInYaml(yaml: string, flows?: Flows): Range[] {
   const inValues = values.flatMap((value) =>
     findInValue(value.text, value.place).map((span): Range => {
       if (isCertain(span)) secrets.push(value.text.slice(span.start, span.end));
-      // The rest of the line goes too: YAML cuts an unquoted password at ` #`.
+      // Mask the rest of the line too, because YAML cuts an unquoted password at ` #`.
       const { start, end, lineEnd = end } = value.scalar;
       return span.end - span.start === value.text.length ? { start, end: lineEnd } : inFile(value, span);
     }),
@@ -166,7 +166,7 @@ export function maskedLines(yaml: string, flows?: Flows): MaskedLine[] {
   });
 }
 
-/** For a fragment of a file, where nothing says which values are secret. */
+/** Masks all values and comments. Use it for a fragment of a file, which lacks the context to identify secrets. */
 export function maskEveryValue(yaml: string): string {
   const { scalars, comments } = scanYaml(yaml);
   return maskRanges(yaml, [...scalars, ...comments]);

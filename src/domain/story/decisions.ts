@@ -16,7 +16,7 @@ export type DecidedHost = {
 };
 export type HostsDecision = {
   kind: "offer" | "failure" | "skip";
-  /** Null: a rollback or a catch-up. */
+  /** The wave's name. Null for a rollback or a catch-up. */
   wave: string | null;
   direction: Direction;
   /** The hosts return to their last good version before they get the change. */
@@ -24,9 +24,9 @@ export type HostsDecision = {
   /** What a catch-up offers, which differs between its hosts. */
   offered?: { version: string | null; hasConfig: boolean };
   count: number;
-  /** The first few. */
+  /** The first few of the `count` hosts. */
   hosts: DecidedHost[];
-  /** Of the offers that start a wave or continue it after a stop. */
+  /** What the hosts must pass. Set only for offers that start a wave, or continue it after a stop. */
   waitsFor?: { healthMs: number; dataFlow: boolean };
 };
 export type MeasurementDecision = Pick<Evaluation, "outcome" | "message"> & {
@@ -47,9 +47,9 @@ export type ControlDecision = {
   claimed?: string | undefined;
   reason: string;
   wave?: string | undefined;
-  /** Why it had no effect. */
+  /** Why the control had no effect. */
   refused?: string;
-  /** The decisions up to this ID are its effects. */
+  /** Later decisions up to this ID are effects of this control. */
   untilId?: number;
 };
 export type Decision =
@@ -58,7 +58,7 @@ export type Decision =
   | ControlDecision
   | { kind: "verdict"; wave: string; hosts: string; bakeMs: number | null; flow: string[] }
   | { kind: "thaw"; freeze: string; reason: string; by: string | null }
-  // Triggers write these four.
+  // Database triggers write the next four kinds.
   | { kind: "ending"; ending: Ending; by: string; reason: string }
   | { kind: "state"; from: RolloutState; to: RolloutState; reason: string }
   | { kind: "hold"; hold: Hold; isSet: boolean; by: string; reason: string; isAfterThreshold?: boolean | null }
@@ -66,11 +66,14 @@ export type Decision =
 
 export type StoredDecision = { id: number; atMs: number; dueMs: number | null; topic: string | null; data: Decision };
 
-/** Plain text. */
+/** The text of one event. It is plain text, not Markdown. */
 export type Line = { summary: string; details?: string[]; isFailure?: true };
 /** One event of a history. It stands for the decisions from `firstId` to `id`. */
 export type StoryEvent = Line & { firstId: number; id: number; at: string };
-/** `lastId`: the rollout's latest decision, whether or not it has an event. `plan`: for the first read of a run. */
+/**
+ * `lastId`: the rollout's latest decision, whether or not it has an event. `plan` is set only for the first read of a
+ * workflow run.
+ */
 export type Story = { events: StoryEvent[]; lastId: number; plan?: Line & { at: string } };
 
 export const NAMED_HOSTS = 10;

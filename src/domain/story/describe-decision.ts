@@ -1,4 +1,4 @@
-/** The words for one decision. */
+/** Turns one decision into the text of its history events. */
 import { describeHarm, printableName } from "../explain/describe-headline.ts";
 import { lengthText } from "../explain/explain-time.ts";
 import { plural } from "../plural.ts";
@@ -9,7 +9,10 @@ import { describeApprovalWait } from "./describe-step.ts";
 
 const HOSTS_IN_SUMMARY = 5;
 
-/** `link`: the rollout's page. `times`: how many decisions `it` stands for. Empty: it says nothing new. */
+/**
+ * `link`: the rollout's page. `times`: how many decisions `it` stands for. Returns no lines if the decision needs no
+ * event.
+ */
 export function describeDecision(it: Decision, link: string, times = 1): Line[] {
   switch (it.kind) {
     case "offer":

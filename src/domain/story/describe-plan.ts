@@ -6,9 +6,9 @@ import type { Line } from "./decisions.ts";
 export type PlanFacts = {
   plannedMs: number;
   hosts: number;
-  /** The first few. */
+  /** The names of the first few hosts. */
   names: string[];
-  /** Of the hosts whose version changes, most frequent first. */
+  /** The current versions of the hosts whose version changes, most frequent first. */
   fromVersions: string[];
   version: string | null;
   changesConfig: boolean;
@@ -23,7 +23,7 @@ export type PlanFacts = {
 
 const SHOWN_VERSIONS = 3;
 
-/** A host reports its own version, so that is foreign text. */
+/** Versions are sanitized, because hosts report them. */
 export function describeVersions(versions: readonly string[]): string {
   const shown = versions.slice(0, SHOWN_VERSIONS).map((it) => printableName(it) || "unknown");
   return `${shown.join(", ")}${versions.length > SHOWN_VERSIONS ? " and others" : ""}`;

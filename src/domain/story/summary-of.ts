@@ -8,7 +8,7 @@ const MARKUP = /[\\`*~[]|<(?=[a-z/!?])|&(?=[#a-z])|(?<![a-z0-9])_|_(?![a-z0-9])/
 
 const bytesOf = (text: string): number => encodeURIComponent(JSON.stringify(text)).replaceAll(/%../g, "_").length - 2;
 
-/** Any text as the summary of an event: one line, escaped, and cut to Temporal's limit. */
+/** Converts any text to the summary of an event: one line, escaped, and cut to Temporal's limit. */
 export function summaryOf(text: string): string {
   const whole = visible(text.slice(0, 2 * MAX_BYTES).replaceAll(/\s+/g, " ")).replaceAll(MARKUP, String.raw`\$&`);
   if (bytesOf(whole) <= MAX_BYTES) return whole;

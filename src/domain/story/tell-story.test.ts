@@ -41,7 +41,7 @@ test("offers on both sides of a stop stay apart, in their order", () => {
   ]);
 });
 
-test("a control stands for its effects, and a later change of a hold has its own event", () => {
+test("a control's event replaces those of its effects, and a later change of a hold has its own event", () => {
   const control: Decision = { kind: "control", control: "retry", via: "api", principal: "ada", reason: "", untilId: 2 };
   expect(tell([control, hold(false), hold(true)]).map(({ id }) => id)).toEqual([1, 3]);
 });

@@ -7,7 +7,7 @@ import { NAMED_HOSTS, type Decision, type StoredDecision, type StoryEvent } from
 export type Telling = {
   link: string;
   nowMs: number;
-  /** A new run begins with what earlier runs have decided. */
+  /** True at the start of a workflow run, whose history begins with the decisions of earlier runs. */
   isNewRun: boolean;
 };
 
@@ -35,11 +35,11 @@ export function tellStory(stored: readonly StoredDecision[], telling: Telling): 
   return [{ summary, firstId: first.firstId, id: last.id, at: first.at }, ...events.slice(1 - MAX_EVENTS)];
 }
 
-/** A reason is free text. */
+/** A reason is free text, so it may contain a secret. */
 const masked = (it: Decision): Decision =>
   "reason" in it && it.reason ? { ...it, reason: maskInText(it.reason) } : it;
 
-/** Whether a watcher should report them now. */
+/** Whether a watcher should report these decisions now. */
 export const isStoryDue = (stored: readonly StoredDecision[], nowMs: number): boolean =>
   withoutRepeats(stored, false).some(({ data, dueMs }) =>
     data.kind === "state" || data.kind === "wave"
@@ -47,7 +47,10 @@ export const isStoryDue = (stored: readonly StoredDecision[], nowMs: number): bo
       : (dueMs ?? Infinity) <= nowMs,
   );
 
-/** A control explains its own effects. A timer shows the wait for an approval, except for a wait of an earlier run. */
+/**
+ * Drops decisions that the history already shows: the effects of a control, and waits for approval, which have a timer.
+ * Waits from an earlier run are kept.
+ */
 function withoutRepeats(stored: readonly StoredDecision[], isNewRun: boolean): StoredDecision[] {
   let effectsUntilId = 0;
   const lastControlId = stored.findLast(({ data }) => data.kind === "control" || data.kind === "ending")?.id ?? 0;
@@ -60,7 +63,10 @@ function withoutRepeats(stored: readonly StoredDecision[], isNewRun: boolean): S
 
 type Merged = StoredDecision & { firstId: number; times: number };
 
-/** Decisions on one topic become one, unless a decision without a topic lies between them. One that was due at once stays alone. */
+/**
+ * Merges decisions on the same topic, unless a decision without a topic lies between them. A decision that was due
+ * immediately is never merged.
+ */
 function merge(stored: readonly StoredDecision[]): Merged[] {
   const merged: Merged[] = [];
   const open = new Map<string, Merged>();

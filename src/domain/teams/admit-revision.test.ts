@@ -69,7 +69,7 @@ test.each([
 describe("a withheld team", () => {
   const bad = [fleet("a-web", { team: "a" }, { version: { target: "0.162.0" } }), TAKER, B_WEB];
 
-  test("keeps its rendering while shared blueprints change or go, and gets everything with the fix", () => {
+  test("keeps its rendering while shared blueprints change or are deleted, and gets all changes once it is fixed", () => {
     const start = play([]);
     const changed = play([
       [base(), ...bad],
@@ -118,7 +118,7 @@ describe("a withheld team", () => {
     expect(fleetsOf(play([[...START, TAKER]], OWNERSHIP, before))).toEqual(["a-web", "b-web", "b-web"]);
   });
 
-  test("is told when its fleet's file has moved out of its folder", () => {
+  test("is notified when its fleet's file has moved out of its folder", () => {
     const moved = play([[base(), fleet("a-web", { team: "a" }, { priority: 1 }, "elsewhere"), B_WEB]]);
     expect([moved.withheld, fleetsOf(moved)[0]]).toMatchObject([
       [{ team: "unowned", changedFleets: ["a-web"] }],
@@ -144,7 +144,7 @@ describe("hosts", () => {
   test.each([
     ["yieldsTo", YIELDING],
     ["a narrower selector", narrow],
-  ])("move with consent by %s, and cannot be taken back alone", (_, consenting) => {
+  ])("move with consent by %s, and cannot be reclaimed without consent", (_, consenting) => {
     const moved = play([[base(), A_WEB, consenting, TAKER]]);
     expect([fleetsOf(moved), found(moved)]).toEqual([["a-web", "b-web", "a-db"], []]);
     const back = play([[base(), A_WEB, fleet("b-web", { team: "b" }, { priority: 10 }), TAKER]], OWNERSHIP, moved);
@@ -164,7 +164,7 @@ describe("hosts", () => {
     ).toEqual(["a-web", "b-web", "a-db"]);
   });
 
-  test("that a team has from a catch-all fleet need that team's consent to move on", () => {
+  test("that a team has from a catch-all fleet need that team's consent to move again", () => {
     const all = fleet("rest", {}, { priority: -1, yieldsTo: ["*"] }, "shared");
     const start = commitTo(commitTo(undefined, [base(), all], HOSTS), [...START, all], HOSTS);
     expect([fleetsOf(start), found(start)]).toEqual([["a-web", "b-web", "b-web"], []]);
@@ -230,7 +230,7 @@ describe("destinations", () => {
     ]);
   });
 
-  test("only cause a warning for a team that tries the rule", () => {
+  test("only cause a warning for a team that has the rule in warnOnly", () => {
     const applied = play([[base(), redirected, B_WEB]], withA({ destinations: [], warnOnly: ["destinations"] }));
     expect(found(applied)).toEqual(["warning destination_not_allowed a a-web spec.parameters.endpoint"]);
     expect(stateOf(applied, A).rendering).toContain(parameters.endpoint);

@@ -70,7 +70,10 @@ export function admitRevision(input: AdmissionInput): Admission {
   };
 }
 
-/** By folder. If the folder of an applied fleet is no longer configured, its name still tells its team. */
+/**
+ * Finds an object's owner by its folder. If the folder of an applied fleet is no longer configured, the fleet's name
+ * decides.
+ */
 const ownerIn =
   ({ ownership, objects }: AdmissionInput) =>
   (object: GitObject): string => {
@@ -139,7 +142,8 @@ function describeWithheld(team: string, issues: readonly Issue[], versions: Vers
     objects.filter((it) => versions.ownerOf(it) === team && !isCopy(it));
   const [before, after] = [ownOf(versions.applied.objects), ownOf(versions.proposed)];
   const [findApplied, findProposed] = [indexOf(versions.applied.objects), indexOf(versions.proposed)];
-  // A new fleet that takes another team's name is not shown to that team. One whose file has moved is.
+  // A new fleet that takes another team's name is not shown to that team. An applied fleet whose file has moved is
+  // shown.
   const isOwnName = (name: string): boolean =>
     findApplied("Fleet", name) !== undefined || teamsOfFleet(input.ownership, name).every((it) => it.name === team);
   const named = [...before, ...after.filter(({ name }) => isOwnName(name))].filter(({ kind }) => kind === "Fleet");

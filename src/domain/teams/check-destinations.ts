@@ -78,7 +78,7 @@ const explain = (fleet: Fleet, refused: Destination): Pick<Violation, "message" 
   hint: `allowed: ${fleet.destinations?.join(", ") || "none"}; the server's owner can add to ownership.teams[].destinations`,
 });
 
-/** The parameter that has the value, or else the exporter's setting. */
+/** Where to report a refused destination: at the parameter that supplies it, or else at the exporter's setting. */
 function placeOf(
   snapshot: Objects,
   fleet: Fleet,

@@ -1,4 +1,6 @@
-/** The rule that a team's files affect only its own hosts. Claims already keep most hosts in place; this says so. */
+/**
+ * Checks that a team's files affect only its own hosts. Claims already prevent most moves, and this check reports them.
+ */
 import { assignAgents, identifier, type FleetAgent } from "../fleet/assign.ts";
 import { yieldsTo } from "../fleet/fleet-order.ts";
 import type { Fleet, GitObject } from "../gitops/kinds.ts";
@@ -10,7 +12,7 @@ import { ownerText } from "./ownership.ts";
 import type { Violation } from "./violation.ts";
 
 export type HostCheck = {
-  /** Both have owners and claims. */
+  /** The objects in `applied` and `proposed` must have their owners and claims set. */
   applied: GitObject[];
   proposed: GitObject[];
   agents: readonly FleetAgent[];
@@ -24,7 +26,7 @@ function fleetsIn(objects: GitObject[], agents: readonly FleetAgent[]): FleetOf 
   return ({ uid }) => byName.get(assigned.get(uid)?.fleet ?? "");
 }
 
-/** `without` gives the proposed objects without one more owner's changes. */
+/** `without(owner)` returns the proposed objects with that owner's changes withheld too. */
 export function checkHosts(input: HostCheck, without: (owner: string) => GitObject[]): Violation[] {
   const { applied, proposed, agents } = input;
   const [was, is] = [fleetsIn(applied, agents), fleetsIn(proposed, agents)];
@@ -36,7 +38,10 @@ export function checkHosts(input: HostCheck, without: (owner: string) => GitObje
 const routingOf = (fleet: Fleet | undefined): string =>
   canonicalJson([fleet?.spec.selector ?? null, fleet?.spec.priority ?? null]);
 
-/** Hosts that a new or changed fleet would take without teams. Its author expects a move that does not happen. */
+/**
+ * Hosts that a new or changed fleet would take if there were no teams. They are reported because the author expects a
+ * move that will not happen.
+ */
 function findAttempts({ applied, proposed, agents }: HostCheck, was: FleetOf, is: FleetOf): Taking[] {
   const before = new Map(fleets({ objects: applied }).map((fleet) => [fleet.name, fleet]));
   const after = new Map(fleets({ objects: proposed }).map((fleet) => [fleet.name, fleet]));
@@ -48,7 +53,7 @@ function findAttempts({ applied, proposed, agents }: HostCheck, was: FleetOf, is
   return agents.flatMap((agent) => {
     const [from, to] = [is(agent), after.get(plainIs?.(agent)?.name ?? "")];
     if (from === undefined || to?.team === undefined || from.team === to.team || !changed.has(to.name)) return [];
-    // A host that connected after both fleets is no fault of this change.
+    // If the fleets already overlapped before the host connected, this change is not at fault.
     const isOld = before.get(plainWas?.(agent)?.name ?? "")?.team === to.team;
     return was(agent)?.team !== from.team || isOld ? [] : { from, to, owner: to.team };
   });
@@ -105,7 +110,10 @@ function reportTaking(group: readonly Taking[], { applied, proposed }: HostCheck
   });
 }
 
-/** An entry for another team's host has no effect. It withholds changes only while it is new, and its author expects one. */
+/**
+ * An entry for another team's host has no effect. It withholds changes only while it is new, because its author then
+ * expects an effect.
+ */
 function checkEntries({ applied, proposed, agents }: HostCheck, was: FleetOf, is: FleetOf): Violation[] {
   const identify = identifier({ objects: proposed.map(withoutClaims) }, agents);
   const hosts = new Map(agents.map((agent) => [identify(agent).entry, agent]));

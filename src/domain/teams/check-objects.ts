@@ -46,7 +46,9 @@ function checkName(ownership: Ownership, object: GitObject, owner: string): Find
   return owner === SHARED || teams.length > 0 ? [] : found(`team ${owner} may not have a fleet named ${name}`, hint);
 }
 
-/** Otherwise the other owner's commits would change this one's hosts. */
+/**
+ * An object may use only its owner's objects and shared ones. Otherwise another owner's commits would change its hosts.
+ */
 function checkReferences(ownership: Ownership, object: GitObject, owner: string, find: ObjectIndex): Finding[] {
   return referencesOf(object).flatMap(({ kind, name, path }): Finding[] => {
     const used = find(kind, name);
@@ -59,7 +61,10 @@ function checkReferences(ownership: Ownership, object: GitObject, owner: string,
   });
 }
 
-/** A job runs with the server's secret, and only the external system decides which hosts it reaches. */
+/**
+ * Teams may not define external executors: a job runs with the server's secret, and only the external system decides
+ * which hosts it reaches.
+ */
 function checkExecutor(object: GitObject, owner: string): Finding[] {
   if (object.kind !== "Executor" || object.spec.type === "updater" || owner === SHARED) return [];
   const message = `an executor of type ${object.spec.type} can reach the hosts of other teams`;

@@ -66,7 +66,7 @@ const entryRanksOf = (all: readonly Inventory[]): Map<string, number> =>
     ),
   );
 
-/** An earlier claim holds only for the hosts that the fleet still selects. */
+/** An earlier claim applies only to the hosts that the fleet still selects. */
 function inherit(earlier: readonly Claim[], own: Claim): Claim[] {
   const kept: Claim[] = [];
   for (const { rank, conditions } of [...earlier.toSorted((a, b) => a.rank - b.rank), own]) {

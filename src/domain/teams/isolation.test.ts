@@ -32,7 +32,7 @@ const OTHERS = [
     rolloutPolicy: "careful",
     follows: { fleet: "b-web", soak: "1h" },
   }),
-  // One host is team b's only by its entry.
+  // This host belongs to team b only through its inventory entry.
   inFolder("b", "Inventory", "b-hosts", {
     entries: [{ host: "-web-fra", labels: { team: "b" }, parameters: { endpoint: "b.example.com:1" } }],
   }),

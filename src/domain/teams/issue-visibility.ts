@@ -1,4 +1,4 @@
-/** Which validation issues and withheld changes a holder of fleet roles may read. */
+/** Which validation issues and withheld changes a user with fleet roles may read. */
 import { isWithin, overlaps, type FleetLimit } from "../fleet/fleet-patterns.ts";
 import type { Issue } from "../gitops/issue-codes.ts";
 import type { GitObject } from "../gitops/kinds.ts";
@@ -8,7 +8,7 @@ import { WITHHELD_ADVICE, withheldText, type Withheld } from "./violation.ts";
 
 export type IssueAccess = {
   canRead: (issue: Issue) => boolean;
-  /** The lines around an issue can belong to another object of the same file. */
+  /** Whether the excerpt may be shown. The lines around an issue can belong to another object of the same file. */
   canQuote: (issue: Issue) => boolean;
   /** A violation by another team, whose message can describe that team's hosts. */
   isOtherTeams: (issue: Pick<Issue, "team">) => boolean;

@@ -11,11 +11,11 @@ export function indexOf(objects: readonly GitObject[]): ObjectIndex {
   return (kind, name) => byName.get(`${kind}/${name}`);
 }
 
-/** Fleets use these without naming them. */
+/** Whether this is the default policy or executor, which fleets use without naming it. */
 export const isDefault = ({ kind, name }: Pick<GitObject, "kind" | "name">): boolean =>
   (kind === "RolloutPolicy" && name === BUILT_IN.policy) || (kind === "Executor" && name === BUILT_IN.executor);
 
-/** The objects, with their blueprints, policies and executors. A leading fleet is not among these. */
+/** The objects, with their blueprints, policies and executors. The fleet that a fleet follows is not included. */
 export function withDependencies(find: ObjectIndex, objects: readonly GitObject[]): GitObject[] {
   const found = new Set(objects);
   for (const object of found)
@@ -43,6 +43,6 @@ function contentOf(object: GitObject): string {
   return content;
 }
 
-/** Equal for objects that mean the same, whatever their order and files. */
+/** A canonical text of the objects and their dependencies. It does not depend on their order or their files. */
 export const definitionOf = (find: ObjectIndex, objects: readonly GitObject[]): string =>
   withDependencies(find, objects).map(contentOf).toSorted().join("\n");

@@ -1,4 +1,7 @@
-/** Who owns which files and fleets. The server's configuration decides that, so that no commit can (docs/operate/teams.md). */
+/**
+ * Who owns which files and fleets. This is set in the server's configuration, so no commit can change it
+ * (docs/operate/teams.md).
+ */
 import { isWithin } from "../fleet/fleet-patterns.ts";
 
 export const RULES = ["folders", "names", "references", "executors", "hosts", "destinations"] as const;
@@ -9,7 +12,7 @@ export type Team = {
   /** Paths from the root of the repository, without a slash at either end. */
   folders: readonly string[];
   fleets: readonly string[];
-  /** Absent: any destination. */
+  /** If absent, any destination is allowed. */
   destinations?: readonly string[] | undefined;
   warnOnly: readonly Rule[];
 };

@@ -6,7 +6,7 @@ import { ownerText, type Rule } from "./ownership.ts";
 
 export type Violation = {
   rule: Rule;
-  /** Whose changes it withholds. For a destination, `object` can be a shared blueprint. */
+  /** The owner whose changes the violation withholds. For a destination, `object` can be a shared blueprint. */
   owner: string;
   object: GitObject;
   path: Path;
@@ -28,9 +28,9 @@ export const RULE_CODES = {
 /** An owner whose objects stay as they were in the previous snapshot. */
 export type Withheld = {
   team: string;
-  /** All of its fleets, in Git or in the snapshot. */
+  /** All of the owner's fleets, in Git or in the snapshot. */
   fleets: string[];
-  /** Those that Git defines differently than the snapshot. */
+  /** The fleets whose definition in Git differs from the snapshot. */
   changedFleets: string[];
   /** Identifies what Git has for this owner, including the shared objects that it uses. */
   digest: string;
@@ -46,6 +46,6 @@ export const withheldText = ({ team, cause }: Pick<Withheld, "team" | "cause">):
 export const WITHHELD_ADVICE =
   "Run `myrctl gitops issues`, and push a commit that fixes the errors. If the server's owner changes the rule instead, any commit applies the changes.";
 
-/** The owners whose changes a commit itself has added to the withheld ones. `base`: those of the commit before it. */
+/** The owners whose changes are withheld because of this commit. `base` has those of the previous commit. */
 export const withheldByCommit = (own: readonly Withheld[], base: readonly Withheld[]): Withheld[] =>
   own.filter((it) => it.isChanged && !base.some(({ team, digest }) => team === it.team && digest === it.digest));

@@ -1,4 +1,4 @@
-/** What a plan may show to a holder of fleet roles, who can send any files and so select any host. */
+/** What a plan may show to a user with fleet roles, who can send any files and so select any host. */
 import type { FleetAgent } from "../fleet/agent.ts";
 import { isWithin } from "../fleet/fleet-patterns.ts";
 import { fleets as fleetsOf, type Objects } from "../gitops/snapshot.ts";

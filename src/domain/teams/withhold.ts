@@ -11,8 +11,8 @@ export type Versions = {
 };
 
 /**
- * A copy of another owner's object, which a withheld fleet keeps after the original has changed. No name in Git has this
- * character.
+ * Whether this is a copy of another owner's object, which a withheld fleet keeps after the original has changed. Names
+ * in Git cannot contain `@`.
  */
 export const isCopy = ({ name }: Pick<GitObject, "name">): boolean => name.includes("@");
 
@@ -71,7 +71,9 @@ function redirect(fleet: Fleet, nameFor: (kind: Kind, name: string) => string): 
 
 const hostsOf = ({ spec }: Inventory): string[] => spec.entries.map(({ host }) => host.toLowerCase());
 
-/** A host has one entry. Git no longer has the kept one, so another owner's entry replaces it. */
+/**
+ * Removes a kept inventory's entries for hosts that another owner now lists, because a host can have only one entry.
+ */
 function withoutHosts(inventory: Inventory, listed: ReadonlySet<string>): Inventory {
   const hosts = hostsOf(inventory);
   const isKept = (_: unknown, at: number): boolean => !listed.has(hosts[at] ?? "");

@@ -1,4 +1,4 @@
-/** The one decoder for files that people write: editors and shells choose the encoding and the line ends. */
+/** The one decoder for files that users write: editors and shells choose the encoding and the line ends. */
 
 export type Encoding = "utf-8" | "utf-16le" | "utf-16be" | "utf-32le" | "utf-32be";
 
@@ -43,7 +43,10 @@ export function isIntact(bytes: Uint8Array): boolean {
   }
 }
 
-/** PEM as OpenSSL needs it: web pages and mail add no-break spaces and indentation, and joined files inner BOMs. */
+/**
+ * Cleans up PEM for OpenSSL. Web pages and email add no-break spaces and indentation, and concatenated files contain
+ * byte order marks.
+ */
 export const decodePem = (bytes: Uint8Array): string =>
   decodeText(bytes)
     .replace(/[\u00a0\u2007\u202f]/g, " ")

@@ -1,7 +1,10 @@
 /** Secrets and tokens in files. Problems complete the sentence "FILE …" and never quote the content. */
 import { decodeCharacters } from "./decode.ts";
 
-/** A secret that another system knows too. Inner line ends stay as they are, because they are part of its value. */
+/**
+ * Decodes a secret that is shared with another system. Inner line ends stay as they are, because they are part of its
+ * value.
+ */
 export function decodeSecret(bytes: Uint8Array): string {
   const text = decodeCharacters(bytes);
   // Random bytes can start like UTF-16, but do not decode to Latin text.
@@ -9,8 +12,8 @@ export function decodeSecret(bytes: Uint8Array): string {
 }
 
 /**
- * The server's own key. Any bytes are a key, and stored data depends on exactly this reading of them, so the encoding
- * is never detected.
+ * Decodes the server's own key. Any bytes are a valid key, and stored data depends on exactly this decoding, so the
+ * encoding is never detected.
  */
 export const decodeKey = (bytes: Uint8Array): string => new TextDecoder().decode(bytes).trim();
 

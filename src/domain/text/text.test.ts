@@ -18,11 +18,11 @@ const ENCODINGS: Record<string, (text: string) => Buffer> = {
   "UTF-32BE": (text) => utf32(text).swap32(),
 };
 
-describe.each(Object.entries(ENCODINGS))("%s", (name, encode) => {
+describe.each(Object.entries(ENCODINGS))("a file in %s", (name, encode) => {
   const forms = (text: string) =>
     ["", "\uFEFF"].flatMap((mark) => ["\n", "\r\n", "\r"].map((end) => encode(mark + text.replaceAll("\n", end))));
 
-  it("gives the same text, token and PEM with every mark and line end", () => {
+  it("gives the same text, token and PEM with or without a byte order mark, and with any line end", () => {
     for (const bytes of forms("a: é😀\nb: 2\n"))
       expect([decodeText(bytes), isIntact(bytes)]).toEqual(["a: é😀\nb: 2\n", true]);
     for (const bytes of forms(" token-1\u00a0\n\n")) expect(decodeSecret(bytes)).toBe("token-1");
@@ -32,14 +32,14 @@ describe.each(Object.entries(ENCODINGS))("%s", (name, encode) => {
       expect(decodePem(bytes)).toBe("-----BEGIN X-----\nQQ==\n");
   });
 
-  it("in Git is read only if it is UTF-8", () => {
+  it("is accepted in Git only if it is UTF-8", () => {
     for (const bytes of forms("# note\na: |\n  b\n")) {
       const { documents, problems } = readYaml(bytes);
       expect([documents[0]?.data, problems.length]).toEqual(name === "UTF-8" ? [{ a: "b\n" }, 0] : [undefined, 1]);
     }
   });
 
-  it("does not change the server's key", () => {
+  it("is read as UTF-8 if it is the server's key", () => {
     for (const bytes of forms("first\nsecond\n")) expect(decodeKey(bytes)).toBe(bytes.toString("utf8").trim());
   });
 });
@@ -59,7 +59,7 @@ it.each([
   ["planted\rplanted", false, false],
   ["planted\u200b", false, false],
   ["planted\0", false, false],
-])("%j fits a header: %s; is a token: %s", (value, fits, isToken) => {
+])("checks the value %j (valid in a header: %s, valid as a token: %s)", (value, fits, isToken) => {
   const problems = [headerProblem(value), tokenProblem(value)];
   expect(problems.map((problem) => problem === undefined)).toEqual([fits, isToken]);
   expect(problems.join()).not.toContain("planted");
@@ -80,9 +80,10 @@ it.each([
   expect(readYaml(Buffer.from(yaml)).problems).toHaveLength(asSyntax === undefined ? 0 : 1);
 });
 
-it.each(["1d", "1.5d", "1d12h", "90s", "0", "1w", "1 d", "-1d"])("Git and configuration agree about %s", (text) =>
-  expect(duration.safeParse(text).success).toBe(durationMs.safeParse(text).success),
+it.each(["1d", "1.5d", "1d12h", "90s", "0", "1w", "1 d", "-1d"])(
+  "Git and the server's configuration agree on whether %s is a duration",
+  (text) => expect(duration.safeParse(text).success).toBe(durationMs.safeParse(text).success),
 );
 
-it("filters agents by a version with v", () =>
+it("strips a leading v from the version in an agent query", () =>
   expect(agentQuery.parse({ version: "v0.161.0" }).version).toBe("0.161.0"));

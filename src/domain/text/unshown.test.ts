@@ -26,7 +26,7 @@ test("marks characters that make two names look the same", () => {
   expect(visible("❤\ufe0f\ufe0f\u200d\u200d")).toBe("❤\ufe0f\uFFFD\uFFFD\uFFFD");
 });
 
-test.each(READABLE)("keeps %s", (text) => {
+test.each(READABLE)("leaves the readable text %s unchanged", (text) => {
   expect([visible(text), markInvisible(text), safeJson(text)]).toEqual([text, text, `"${text}"`]);
 });
 
@@ -35,7 +35,7 @@ test("only `visible` replaces line breaks and colors", () => {
   expect([markInvisible(text), visible(text)]).toEqual([text, "\uFFFD[31ma\uFFFD\uFFFDb"]);
 });
 
-test("JSON keeps its data when it passes through output that is marked", () => {
+test("safeJson output keeps its data when markInvisible is applied to it", () => {
   const unit = fc.constantFrom(...BIDI, ...HIDDEN, ...Array.from(READABLE.join("")), "\\", "\n");
   fc.assert(
     fc.property(fc.string({ unit }), (text) => {

@@ -4,7 +4,10 @@
 const FORMAT = String.raw`\p{Default_Ignorable_Code_Point}\u2028\u2029\ufff9-\ufffb`;
 const JOINING_LETTER = String.raw`(?![\p{sc=Latin}\p{sc=Greek}\p{sc=Cyrillic}${FORMAT}])[\p{L}\p{M}]`;
 
-/** Where such a character belongs to a word or an emoji. Each pattern ends with that character. None affects direction. */
+/**
+ * Contexts in which a format character is a legitimate part of a word or an emoji. Each pattern ends with that
+ * character. None of them affects the text direction.
+ */
 const NEEDED = [
   // Joiners in Persian and Indic words
   String.raw`${JOINING_LETTER}[\u200c\u200d]`,
@@ -18,13 +21,13 @@ const NEEDED = [
 ].join("|");
 
 const INVISIBLE = new RegExp(`[${FORMAT}](?<!${NEEDED})`, "gu");
-/** Those, and control characters. */
+/** Matches what `INVISIBLE` matches, and control characters. */
 export const UNSHOWN = new RegExp(String.raw`[\p{Cc}${FORMAT}](?<!${NEEDED})`, "gu");
 
-/** Replaces them all, in one line of text for people. */
+/** Replaces invisible and control characters with U+FFFD. Use it for one line of text that users read. */
 export const visible = (text: string): string => text.toWellFormed().replaceAll(UNSHOWN, "\uFFFD");
 
-/** Leaves control characters alone, for finished output that has line breaks and colors. */
+/** Like `visible`, but keeps control characters. Use it for finished output that has line breaks and colors. */
 export const markInvisible = (text: string): string => text.replaceAll(INVISIBLE, "\uFFFD");
 
 const hex = (code: number | undefined, digits: number): string => (code ?? 0).toString(16).padStart(digits, "0");
@@ -32,12 +35,18 @@ const jsonEscape = (char: string): string => char.replaceAll(/./gs, (unit) => `\
 /** YAML has no surrogate pairs. */
 const yamlEscape = (char: string): string => (char.length > 1 ? `\\U${hex(char.codePointAt(0), 8)}` : jsonEscape(char));
 
-/** Escapes them in JSON, or in YAML that has them only inside double quotes. The data stays the same. */
+/**
+ * Escapes invisible and control characters without changing the data. In YAML, they must occur only inside double
+ * quotes.
+ */
 export const escapeUnshown = (serialized: string, format: "json" | "yaml" = "json"): string =>
   serialized.replaceAll(UNSHOWN, (char) =>
     char === "\n" ? char : (format === "json" ? jsonEscape : yamlEscape)(char),
   );
 
-/** `JSON.stringify` alone leaves all of them above U+001F, such as U+009B, which starts a control sequence. */
+/**
+ * `JSON.stringify` alone does not escape invisible or control characters above U+001F, such as U+009B, which starts a
+ * control sequence.
+ */
 export const safeJson = (value: unknown, indent?: number): string =>
   escapeUnshown(JSON.stringify(value ?? null, null, indent));

@@ -9,8 +9,8 @@ export const NO_BREAK_HINT = "replace every no-break space (U+00A0) with a norma
 const AS_SYNTAX = /^[ -]*(?:\w[^\s:#]*:)?[\u00a0\u2007\u202f]/gm;
 
 /**
- * The offset of the first one that breaks the structure or, with `inValues`, that starts or ends an unquoted value.
- * Those in quotes, block scalars and comments are content.
+ * The offset of the first no-break space that breaks the structure or, with `inValues`, that starts or ends an unquoted
+ * value. Those in quotes, block scalars and comments are content.
  */
 export function misplacedSpace(text: string, inValues = false): number | undefined {
   if (!NO_BREAK_SPACE.test(text)) return undefined;

@@ -18,25 +18,25 @@ describe("allowed download URLs", () => {
     ["another scheme", "http://fleet.example.com/api/v1/artifacts/7"],
     ["another port", "https://fleet.example.com:8443/api/v1/artifacts/7"],
     ["another host", "https://evil.example.com/api/v1/artifacts/7"],
-    ["a host that begins alike", "https://fleet.example.com.evil.org/api/v1/artifacts/7"],
-    ["no segment boundary", "https://fleet.example.com/api/v1/artifacts-evil/7"],
+    ["a host name with the allowed one as its prefix", "https://fleet.example.com.evil.org/api/v1/artifacts/7"],
+    ["a prefix match that ends inside a path segment", "https://fleet.example.com/api/v1/artifacts-evil/7"],
     ["the prefix itself", "https://fleet.example.com/api/v1/artifacts/"],
     ["credentials", "https://user:secret@fleet.example.com/api/v1/artifacts/7"],
     ["a user that looks like the host", "https://fleet.example.com@evil.org/api/v1/artifacts/7"],
-    ["a climbing path", "https://fleet.example.com/api/v1/artifacts/../../secret"],
-    ["a climbing path that comes back", "https://fleet.example.com/api/v1/artifacts/x/../7"],
-    ["an encoded climbing path", "https://fleet.example.com/api/v1/artifacts/%2e%2E/7"],
+    ["a path traversal", "https://fleet.example.com/api/v1/artifacts/../../secret"],
+    ["a path traversal that stays below the prefix", "https://fleet.example.com/api/v1/artifacts/x/../7"],
+    ["an encoded path traversal", "https://fleet.example.com/api/v1/artifacts/%2e%2E/7"],
     ["an encoded slash", "https://fleet.example.com/api/v1/artifacts/..%2f7"],
     ["a backslash", "https://fleet.example.com/api/v1/artifacts/..\\7"],
     ["white space that parsers drop", "https://fleet.example.com/api/v1/artifacts/.\t./7"],
     ["another protocol", "file:///api/v1/artifacts/7"],
-    ["no URL", "artifacts/7"],
-    ["nothing", ""],
+    ["a relative path", "artifacts/7"],
+    ["an empty string", ""],
   ])("%s is refused [U106]", (_, url) => {
     expect(validateUrl(url, prefixes).allowed).toBe(false);
   });
 
-  it("no text of a refusal repeats credentials or query [U106]", () => {
+  it("a refusal never quotes the URL's credentials or query [U106]", () => {
     const verdict = validateUrl("https://user:hunter2@evil.org/x?token=hunter2", prefixes);
     expect(JSON.stringify(verdict)).not.toContain("hunter2");
     expect(JSON.stringify(validateUrl("https://evil.org/x?token=hunter2", prefixes))).not.toContain("hunter2");
@@ -60,7 +60,7 @@ describe("allowed download URLs", () => {
     ],
     ["ws://fleet.example.com/v1/opamp", "http://fleet.example.com/api/v1/artifacts/", "ws://fleet.example.com:80"],
     ["ws://[::1]:4320/v1/opamp", "http://[::1]:4320/api/v1/artifacts/", "ws://[::1]:4320"],
-  ])("endpoint %s gives default prefix and attribute [U15][U108]", (endpoint, prefix, attribute) => {
+  ])("derives the default prefix and the endpoint attribute from %s [U15][U108]", (endpoint, prefix, attribute) => {
     expect(defaultPrefixes(endpoint)).toEqual([prefix]);
     expect(serverEndpointAttribute(endpoint)).toBe(attribute);
   });

@@ -55,7 +55,7 @@ function parse(text: string): URL | undefined {
   return url.protocol === "http:" || url.protocol === "https:" ? url : undefined;
 }
 
-/** Whether the path, read as loosely as any server might, holds a `.` or `..` element. */
+/** Whether the path, read as loosely as any server might, contains a `.` or `..` element. */
 function climbs(text: string): boolean {
   const path = text.replace(/^[a-z]+:\/\/[^/\\?#]*/i, "").replace(/[?#].*$/, "");
   const loose = path.replace(/%2e/gi, ".").replace(/%2f|%5c|\\/gi, "/");

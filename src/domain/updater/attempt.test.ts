@@ -14,7 +14,7 @@ const versions = { version: "0.162.0", from: "0.161.0" };
 type End = "done" | "failedBeforeStop" | "failedAfterStop" | "failedAfterStopOnEmptyHost" | "withdrawn";
 type Cell = Step | AttemptOutcome | "failed, unhealthy" | "runs on" | "cannot happen";
 
-// every step × every way it can end: a new step does not compile until its row is here
+// The result of every step for every way it can end. A new step is a type error until it is added here.
 const TABLE: Record<Step, Record<End, Cell>> = {
   downloading: {
     done: "verifying",
@@ -91,7 +91,7 @@ describe("the attempt", () => {
   for (const step of STEPS)
     for (const end of Object.keys(TABLE[step]) as End[])
       if (TABLE[step][end] !== "cannot happen")
-        it(`${step}, ${end}: ${TABLE[step][end]}`, () => {
+        it(`in step ${step}, the event ${end} leads to: ${TABLE[step][end]}`, () => {
           expect(outcomeOf(step, end)).toBe(TABLE[step][end]);
         });
 
@@ -99,7 +99,7 @@ describe("the attempt", () => {
     for (const step of STEPS) expect(supervisorStopping(before(step)).supervisorStopped).toBe(step === "installing");
   });
 
-  it("the stop is remembered through the steps that follow", () => {
+  it("supervisorStopped stays set in the next step", () => {
     const restarting = stepDone(supervisorStopping(before("installing")), versions);
     expect(restarting).toMatchObject({ step: "restarting", supervisorStopped: true });
   });

@@ -28,15 +28,15 @@ export const NEXT = {
 export type RunningAttempt = {
   kind: "running";
   step: Step;
-  /** From the moment the stop is asked for: the host may be changed. */
+  /** True once the supervisor's stop has been requested. From then on, the host may have been changed. */
   supervisorStopped: boolean;
-  /** Only while rolling back: why. */
+  /** Why the attempt is rolling back. Set only in that step. */
   cause?: string;
 };
 export type EndedAttempt = { kind: "ended"; outcome: AttemptOutcome; cause?: string; healthy: boolean };
 export type Attempt = RunningAttempt | EndedAttempt;
 
-/** Which versions the texts of an attempt name; `from` is empty when nothing was active before. */
+/** The versions that an attempt's messages mention. `from` is empty when nothing was active before. */
 export type Versions = { version: string; from: string };
 
 export const beginAttempt = (): RunningAttempt => ({ kind: "running", step: "downloading", supervisorStopped: false });
@@ -46,7 +46,7 @@ export function supervisorStopping(attempt: RunningAttempt): RunningAttempt {
   return attempt.step === "installing" ? { ...attempt, supervisorStopped: true } : attempt;
 }
 
-/** The step ended well. */
+/** The attempt after its current step has succeeded. */
 export function stepDone(attempt: RunningAttempt, versions: Versions): Attempt {
   const next = NEXT[attempt.step];
   if (next === "succeeded") return { kind: "ended", outcome: next, healthy: true };
@@ -55,7 +55,7 @@ export function stepDone(attempt: RunningAttempt, versions: Versions): Attempt {
   return { ...attempt, step: next };
 }
 
-/** The step ended with an error. Without a previous version there is nothing to roll back to. */
+/** The attempt after its current step has failed. Without a previous version there is nothing to roll back to. */
 export function stepFailed(attempt: RunningAttempt, cause: string, versions: Versions): Attempt {
   if (attempt.step === "rolling_back")
     return { kind: "ended", outcome: "failed", cause: rollbackFailedText(attempt, cause, versions), healthy: false };

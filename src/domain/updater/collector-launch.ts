@@ -14,7 +14,10 @@ export function configFileOf(command: readonly string[]): string | undefined {
   return (flag.includes("=") ? flag.slice(flag.indexOf("=") + 1) : command[at + 1])?.replace(/^file:/, "");
 }
 
-/** Expands `${env:NAME}`, `${NAME}`, `${env:NAME:-default}` and `$$` as the collector does. Other providers stay. */
+/**
+ * Expands `${env:NAME}`, `${NAME}`, `${env:NAME:-default}` and `$$` as the collector does. References to other
+ * providers are not expanded.
+ */
 export function expandVariables(text: string, environment: Environment): string {
   return text.replaceAll(
     /\$\$|\$\{(?:env:)?([A-Za-z_]\w*)(?::-([^}]*))?\}/g,

@@ -28,7 +28,7 @@ it.each([
   ["a crash loop", "aa-----bb-----c-----", 3, 3],
   ["a crash loop, then a rollback", "aa-----bb-----!cc", 0, 2],
   ["a crash more than an hour ago", `a-----${"b".repeat(3_600)}`, 1, 0],
-])("%s", (_, timeline, exits, crashes) => {
+])("counts collector exits and crashes after %s", (_, timeline, exits, crashes) => {
   const runs = observe(timeline);
   expect([runs.exits, runs.crashesAtMs.length]).toEqual([exits, crashes]);
 });

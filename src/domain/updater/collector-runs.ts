@@ -1,6 +1,7 @@
 /**
- * Tells a collector that exits from one that its supervisor replaces, by samples of the process table. The supervisor
- * replaces its collector when it starts and when the configuration changes; both rewrite the effective configuration.
+ * Uses samples of the process table to distinguish a collector that exits from one that its supervisor replaces. The
+ * supervisor replaces its collector when it starts and when the configuration changes; both rewrite the effective
+ * configuration.
  */
 
 export type CollectorSample = {
@@ -24,9 +25,9 @@ type Run = {
 export type CollectorRuns = {
   /** The current run, or the last one while none is running. */
   run: Run | undefined;
-  /** Runs that ended under the current supervisor and configuration. */
+  /** The number of runs that ended under the current supervisor and configuration. */
   exits: number;
-  /** How long the last of those lasted. */
+  /** The duration of the last run that counts in `exits`. */
   lastRunMs: number;
   /** When the collector exited unexpectedly, within the last hour, oldest first. */
   crashesAtMs: readonly number[];
@@ -61,7 +62,9 @@ export const runningId = ({ run }: CollectorRuns): string | undefined =>
 const PROOF_MARGIN_MS = 5_000;
 const LONGEST_PROOF_MS = 30_000;
 
-/** After an exit, a collector must outlive the run that ended before it counts as stable. */
+/**
+ * After an exit, a collector counts as stable only once it has run a little longer than the previous run, or for 30 s.
+ */
 export function hasOutlivedLastRun({ run, exits, lastRunMs }: CollectorRuns, nowMs: number): boolean {
   if (exits === 0 || run === undefined) return true;
   return nowMs - run.sinceMs >= Math.min(lastRunMs + PROOF_MARGIN_MS, LONGEST_PROOF_MS);

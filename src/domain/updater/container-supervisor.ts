@@ -4,13 +4,13 @@ import { valueAt } from "../value-at.ts";
 import { expandVariables, REMOTE_CONFIG, type Environment } from "./collector-launch.ts";
 import { editYaml } from "./supervisor-config.ts";
 
-/** The relay's URL changes with each start. In a variable, it needs no write to a disk that may be full. */
+/** The relay's URL changes with each start. Passing it in a variable avoids a write to a disk that may be full. */
 export const RELAY_VARIABLE = "MYRIARCH_RELAY_URL";
 
 export type ContainerEdits = {
   executable?: string | undefined;
   hostName?: string | undefined;
-  /** The supervisor uses it only if it has stored none. */
+  /** The supervisor uses this UID only if it has not stored one. */
   instanceUid?: string | undefined;
   /** A collector configuration file to merge just before the server's configuration. */
   fallbackLayer?: string | undefined;
@@ -42,7 +42,7 @@ export function editForContainer(text: string, edits: ContainerEdits): string {
     if (!edits.relayed) return;
     set(["server", "endpoint"], `\${env:${RELAY_VARIABLE}}`);
     config.deleteIn(["server", "tls"]);
-    // Connection settings name the server's endpoint, and the supervisor would then connect past the relay.
+    // Connection settings name the server's endpoint, and the supervisor would then bypass the relay.
     set(["capabilities", "accepts_opamp_connection_settings"], false);
   });
 }

@@ -12,28 +12,34 @@ describe("anti-downgrade", () => {
     ["a newer version", "v0.163.0", at("0.162.0"), strict],
     ["the active version again", "v0.162.0", at("0.162.0"), strict],
     ["anything on an empty host", "v0.1.0", undefined, strict],
-    ["the one-step return to the version before", "v0.161.0", at("0.162.0", "0.161.0"), strict],
+    ["a rollback to the previous version", "v0.161.0", at("0.162.0", "0.161.0"), strict],
     ["an older version where downgrades are allowed", "v0.1.0", at("0.162.0"), { allowDowngrade: true }],
     ["a release after its candidate", "v0.162.0", at("0.162.0-rc.1"), strict],
-    ["the floor itself", "v0.160.0", undefined, { ...strict, minimumVersion: "0.160.0" }],
-    ["a version that is newer only as a number", "v0.15.2", at("0.9.0"), strict],
+    ["minimumVersion itself", "v0.160.0", undefined, { ...strict, minimumVersion: "0.160.0" }],
+    ["a version that is newer numerically but not as text", "v0.15.2", at("0.9.0"), strict],
   ])("%s is allowed [U5][U89]", (_, offered, active, policy) => {
     expect(evaluateVersion(offered, active, policy)).toEqual({ allowed: true });
   });
 
   it.each<[string, string, ActiveVersion | undefined, DowngradePolicy, RegExp]>([
     ["an older version", "v0.160.0", at("0.162.0", "0.161.0"), strict, /older than the active v0\.162\.0/],
-    ["an older one on a host without marker", "v0.159.0", at("0.160.0"), strict, /older/],
-    ["below the floor", "v0.159.0", undefined, { ...strict, minimumVersion: "0.160.0" }, /below minimumVersion/],
+    ["an older version on a host without an install marker", "v0.159.0", at("0.160.0"), strict, /older/],
     [
-      "below the floor, although downgrades are allowed",
+      "a version below minimumVersion",
+      "v0.159.0",
+      undefined,
+      { ...strict, minimumVersion: "0.160.0" },
+      /below minimumVersion/,
+    ],
+    [
+      "a version below minimumVersion, even with allowDowngrade,",
       "v0.159.0",
       at("0.160.0"),
       { allowDowngrade: true, minimumVersion: "0.160.0" },
       /below minimumVersion/,
     ],
     [
-      "below the floor, although it is the version before",
+      "the previous version, if it is below minimumVersion,",
       "v0.159.0",
       at("0.160.0", "0.159.0"),
       { ...strict, minimumVersion: "0.160.0" },

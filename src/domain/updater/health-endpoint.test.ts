@@ -20,7 +20,7 @@ it.each([
   expect(urlOf({ health_check: settings })).toBe(url);
 });
 
-it("only enabled extensions count, and of several the one on the configured port", () => {
+it("only enabled health extensions count, and the one on the configured port is preferred", () => {
   const two = { "health_check/lb": { endpoint: "localhost:1" }, health_check: { path: "/ok" } };
   expect(urlOf(two)).toBe("http://localhost:13133/ok");
   expect(urlOf(two, ["health_check/lb"])).toBe("http://localhost:1/");

@@ -24,7 +24,7 @@ const mapOf = (value: unknown): Readonly<Record<string, unknown>> => (isMap(valu
 function urlOf(extension: Readonly<Record<string, unknown>>, environment: Environment): URL | undefined {
   const text = (value: unknown, otherwise: string): string =>
     typeof value === "string" ? expandVariables(value, environment) : otherwise;
-  // the second generation of the extension nests its server under `http`
+  // Version 2 of the extension nests its server under `http`.
   const nested = Object.hasOwn(extension, "http");
   const server = nested ? mapOf(extension["http"]) : extension;
   const path = nested ? text(mapOf(server["status"])["path"], "/status") : text(server["path"], "/");
@@ -32,7 +32,7 @@ function urlOf(extension: Readonly<Record<string, unknown>>, environment: Enviro
   if (host === undefined || !path.startsWith("/")) return undefined;
   const { cert_file: certFile, cert_pem: certPem } = mapOf(server["tls"]);
   const scheme = certFile === undefined && certPem === undefined ? "http" : "https";
-  // Go listens on both address families for each of these
+  // For each of these wildcard addresses, Go listens on both IPv4 and IPv6.
   const url = `${scheme}://${["", "0.0.0.0", "[::]"].includes(host) ? "127.0.0.1" : host}:${port}${path}`;
   return URL.canParse(url) ? new URL(url) : undefined;
 }

@@ -79,7 +79,7 @@ describe("the update component", () => {
     });
   });
 
-  it("start time is that of the attempt, status time that of the last phase change, at every moment [U43]", () => {
+  it("the start time is always the attempt's start, and the status time is its last phase change [U43]", () => {
     const ends = ["done", "done", "done", "done", "health: 503", "done"];
     for (let moment = 0; moment <= ends.length; moment++) {
       const component = toComponentHealth(play(...ends.slice(0, moment)));
@@ -95,19 +95,19 @@ describe("the update component", () => {
     expect(times("installing")).toEqual([0n, 0n]); // never ran
   });
 
-  it("a report of the same step again is no phase change [U43]", () => {
+  it("reporting the same step again does not change the status time [U43]", () => {
     const report = play("done");
     const again = reportTransition(report, { kind: "running", step: "verifying", supervisorStopped: false }, T0 + 99n);
     expect(again.statusNanos).toBe(report.statusNanos);
   });
 
-  it("survives the wire with its nanoseconds", () => {
+  it("survives encoding and decoding with nanosecond precision", () => {
     for (const report of [play(), play("done"), play("done", "done", "done", "done", "health: 503", "done")])
       expect(readUpdateComponent(toComponentHealth(report))).toEqual(report);
     expect(toComponentHealth(play()).startTimeUnixNano).toBe(T0);
   });
 
-  it("has the contract's keys: version and from with v, steps with their prefix [U44][U45]", () => {
+  it("has the keys that the protocol requires, with a leading v in versions and a prefix on steps [U44][U45]", () => {
     const { componentHealthMap } = toComponentHealth(play("done"));
     expect(Array.from(componentHealthMap.keys())).toEqual(["version", "from", "step:downloading", "step:verifying"]);
     expect(componentHealthMap.get("version")?.status).toBe("v0.162.0");
@@ -124,7 +124,7 @@ describe("the update component", () => {
     expect(readUpdateComponent({ ...component, componentHealthMap: new Map() })).toBeUndefined();
   });
 
-  it("an attempt that was cut off is closed as failed, interrupted; one that had ended stays [U48]", () => {
+  it("an interrupted attempt is closed as failed, and a finished one is unchanged [U48]", () => {
     const closed = closeInterrupted(play("done"), "verification: interrupted", T0 + 9n);
     expect(closed).toMatchObject({ status: "failed", healthy: true, error: "verification: interrupted" });
     expect(stepsOf(closed)).toMatchObject({ verifying: "failed", installing: "skipped" });
@@ -164,7 +164,7 @@ describe("errors of a step", () => {
     expect(failureClassOf("")).toBeUndefined();
   });
 
-  it("every error gets the class of its step, a full disk its own", () => {
+  it("an error gets the failure class of its step, and a full disk gets disk_full", () => {
     expect(asStepError(new Error("x"), "downloading").message).toBe("download: x");
     expect(asStepError(Object.assign(new Error("x"), { code: "ENOSPC" }), "verifying").message).toMatch(/^disk_full: /);
     expect(asStepError(new StepError("preflight", "x"), "verifying").message).toBe("preflight: x");

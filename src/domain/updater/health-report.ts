@@ -23,7 +23,7 @@ export type StepReport = {
 export type UpdateAttempt = {
   /** Offered version, without `v`. */
   version: string;
-  /** Active before the attempt, without `v`; empty if none. */
+  /** The version that was active before the attempt, without `v`. Empty if there was none. */
   from: string;
   status: Step | AttemptOutcome;
   /** False only when the attempt failed and the rollback failed or was impossible. */

@@ -20,7 +20,7 @@ const NEWER = at("0.162.0");
 const REBUILT = at("0.161.0", "other bytes");
 const SAME = at("0.161.0");
 
-/** precedence, what is active, what this volume knows of the image → seed, or why not */
+/** Columns: precedence, active collector, the image's history on the volume, and "seed" or the reason not to. */
 const TABLE: [SeedFacts["precedence"], SeedFacts["active"], SeedHistory, string][] = [
   ["newer", undefined, "new", "seed"],
   ["newer", undefined, "ran", "seed"],
@@ -47,11 +47,14 @@ const TABLE: [SeedFacts["precedence"], SeedFacts["active"], SeedHistory, string]
 ];
 
 describe("the seed of a container's image", () => {
-  it.each(TABLE)("%s, active %j, %s: %s", (precedence, active, history, expected) => {
-    expect(verdict({ precedence, active, history })).toBe(expected);
-  });
+  it.each(TABLE)(
+    "with precedence %s, active collector %j and history %s, the decision is: %s",
+    (precedence, active, history, expected) => {
+      expect(verdict({ precedence, active, history })).toBe(expected);
+    },
+  );
 
-  it("below minimumVersion replaces nothing, but an empty volume takes it", () => {
+  it("an image below minimumVersion is installed only on an empty volume", () => {
     const minimumVersion = "0.161.1";
     expect(verdict({ active: OLDER, minimumVersion })).toContain("minimumVersion");
     expect(verdict({ active: NEWER, precedence: "always", minimumVersion })).toContain("minimumVersion");
@@ -66,7 +69,7 @@ describe("the seed of a container's image", () => {
     );
   });
 
-  it("settles: once an image's collector is active, the next start keeps it, whatever the precedence", () => {
+  it("once an image's collector is active, the next start keeps it, whatever the precedence", () => {
     const version = fc.constantFrom("0.9.0", "0.10.0", "1.0.0-rc.1", "1.0.0").map((it) => at(it));
     fc.assert(
       fc.property(

@@ -22,7 +22,7 @@ describe("the linking rule", () => {
     ["a collector that is not there", updater, true, undefined, "none"],
     ["an agent that is no collector", updater, true, { ...collector, kind: "unknown" as const }, "none"],
     ["another updater", updater, true, { ...collector, kind: "updater" as const }, "none"],
-  ])("%s [U19]", (_, side, named, target, link) => {
+  ])("decides the link for: %s [U19]", (_, side, named, target, link) => {
     const judged = evaluateLink(side, named, target);
     expect(judged.link).toBe(link);
     expect(judged.reason).not.toBe("");

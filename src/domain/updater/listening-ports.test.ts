@@ -26,7 +26,7 @@ describe("the ports that a collector will open", () => {
     ],
     ["{readers: [{pull: {exporter: {prometheus: null}}}]}", []],
     ["{readers: [{pull: {exporter: {prometheus: {}}}}]}", [METRICS]],
-  ])("of its metrics with %s", (yaml, expected) => expect(metrics(yaml)).toEqual(expected));
+  ])("follow the telemetry metrics setting %s", (yaml, expected) => expect(metrics(yaml)).toEqual(expected));
 
   it("are those of extensions and receivers that it uses and that are known to listen, once each", () => {
     expect(

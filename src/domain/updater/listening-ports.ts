@@ -9,7 +9,7 @@ export const METRICS_PORT = 8888;
 
 export type ListeningPort = {
   port: number;
-  /** `any`: all addresses of the machine; `other`: one that is neither that nor the loopback one. */
+  /** `any`: all addresses of the machine; `other`: one specific address that is not loopback. */
   on: "any" | "loopback" | "other";
   /** The name of the component that opens the port. */
   what: string;
@@ -54,7 +54,7 @@ const mapOf = (value: unknown): Readonly<Record<string, unknown>> => (isMap(valu
 const textsOf = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((it): it is string => typeof it === "string") : [];
 
-/** A section that is there may be empty, and then has its defaults; one that is absent is off. */
+/** An empty section listens on its default endpoint. An absent section is disabled. */
 function portOf(component: unknown, [section, key, otherwise]: Setting, what: string): ListeningPort[] {
   let at: unknown = component;
   for (const name of section) {

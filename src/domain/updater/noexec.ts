@@ -3,7 +3,10 @@
 const unescaped = (field: string): string =>
   field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCodePoint(Number.parseInt(octal, 8)));
 
-/** The mount point of `path`, if it is mounted `noexec`. `path` has no links. `mountinfo` is `/proc/self/mountinfo`. */
+/**
+ * The mount point of `path`, if it is mounted `noexec`. `path` must not contain symbolic links. `mountinfo` is
+ * `/proc/self/mountinfo`.
+ */
 export function noexecMountIn(mountinfo: string, path: string): string | undefined {
   const mounts = mountinfo.split("\n").flatMap((line) => {
     const [field, options = ""] = line.split(" ").slice(4, 6);

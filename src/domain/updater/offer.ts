@@ -15,11 +15,11 @@ export type OfferedPackage = {
 export type OfferedSet = { allPackagesHash: string; packages: readonly OfferedPackage[] };
 
 export type PackageSituation = {
-  /** The set of the attempt that runs, and whether the stop of the supervisor was asked for. */
+  /** The running attempt's set, and whether that attempt has requested the supervisor's stop. */
   running: { set: OfferedSet; supervisorStopped: boolean } | undefined;
-  /** The set that was installed last, if marker and binary on disk still agree with it. */
+  /** The set that was installed last, if the install marker and the binary on disk still match it. */
   installed: { allPackagesHash: string; packageHash: string } | undefined;
-  /** Why this content failed lately, and until when it is not tried again. */
+  /** Why this content failed recently, and until when it is not tried again. */
   backoffOf: (contentHash: string) => { cause: string; notBefore: string } | undefined;
   /** Whether only the container's image sets the version. */
   imageOnly?: boolean;
@@ -29,11 +29,11 @@ const IMAGE_ONLY =
   "policy_refused: container.versionSource is image, so this host installs no packages; deploy an image with this version";
 
 export type OfferDecision =
-  /** Same set again: only its token may be new. */
+  /** The running attempt's set was offered again. Only its download token may be new. */
   | { do: "refresh_token" }
-  /** Another set before the stop: end the attempt, then evaluate the set again. */
+  /** Another set was offered before the supervisor's stop: end the attempt, then evaluate the set again. */
   | { do: "withdraw" }
-  /** Another set after the stop: evaluate it when the attempt has ended. */
+  /** Another set was offered after the supervisor's stop: evaluate it when the attempt has ended. */
   | { do: "queue" }
   | { do: "forget" }
   | { do: "refuse"; because: string }

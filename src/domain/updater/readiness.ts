@@ -23,7 +23,7 @@ export function isCrashLooping(runs: CollectorRuns, nowMs: number): boolean {
   return followsCrash && runs.lastRunMs < SHORT_RUN_MS && !hasOutlivedLastRun(runs, nowMs);
 }
 
-/** What the probe's answers have told the load balancer. */
+/** Whether the load balancer routes to this container, as implied by the readiness probe's responses so far. */
 export type Membership = { state: "never_ready" | "ready" } | { state: "left"; atMs: number };
 
 export const leave = (before: Membership, atMs: number): Membership =>

@@ -5,7 +5,7 @@
 import { CONTRACT_DEFAULTS, FAILURE_CLASSES, type FailureClass, type Step } from "../brand.ts";
 import { isFailure } from "../errors.ts";
 
-/** An error that already knows its class. The message is for people and holds no secret. */
+/** An error with a failure class. Its message is shown to users, and must not contain secrets. */
 export class StepError extends Error {
   override readonly name = "StepError";
   readonly failureClass: FailureClass;
@@ -15,7 +15,7 @@ export class StepError extends Error {
   }
 }
 
-/** The class that a step's error has when nothing more is known. */
+/** The default failure class for errors in each step. */
 export const CLASS_OF_STEP: Record<Step, FailureClass> = {
   downloading: "download",
   verifying: "verification",
@@ -25,7 +25,7 @@ export const CLASS_OF_STEP: Record<Step, FailureClass> = {
   rolling_back: "rollback_failed",
 };
 
-/** A system error that means no room. `disk` is the mount point of the file system that holds `path`. */
+/** A system error for a full disk or quota. `disk` is the mount point of the file system that contains `path`. */
 export type NoSpace = { code: "ENOSPC" | "EDQUOT"; path?: string; disk?: string };
 
 export function isNoSpace(error: unknown): error is NoSpace {
@@ -42,7 +42,7 @@ function noSpaceText({ code, path, disk }: NoSpace): string {
   return `cannot write ${path ?? "a file"}: ${why}`;
 }
 
-/** Any error as an error of the step it happened in. */
+/** Converts any error to a `StepError` for the step in which it happened. */
 export function asStepError(error: unknown, step: Step): StepError {
   if (error instanceof StepError) return error;
   if (isNoSpace(error)) return diskFull(step, noSpaceText(error), error);

@@ -8,11 +8,10 @@ import type { Step } from "../brand.ts";
 /** A running attempt's current step. `closing` is the cleanup and final report after the outcome. */
 export type Activity = {
   step: Step | "closing";
-  /** When it last moved (a step began, bytes arrived); monotonic, milliseconds. */
+  /** When the attempt last made progress, such as a new step or received bytes. Uses the monotonic clock. */
   movedAtMs: number;
 };
 
-/** All in milliseconds. */
 export type StepTimes = {
   idleTimeoutMs: number;
   stopTimeoutMs: number;
@@ -20,14 +19,14 @@ export type StepTimes = {
 };
 
 const MINUTE_MS = 60_000;
-/** A server may put a download off twelve times, five minutes each with jitter. */
+/** A server may defer a download twelve times, for five minutes plus jitter each time. */
 const LONGEST_THROTTLED_MS = 90 * MINUTE_MS;
-/** Hash, unpack and two runs of the binary: 1 GiB on a slow disk, and bounded runs. */
+/** Enough to hash and unpack 1 GiB on a slow disk, and to run the binary twice with a timeout. */
 const LONGEST_VERIFICATION_MS = 30 * MINUTE_MS;
-/** A manager is asked a handful of questions (half a minute each at most), and leftovers get their signals. */
+/** Time for a few service manager queries of at most 30 s each, and for signaling leftover processes. */
 const MARGIN_MS = 5 * MINUTE_MS;
 
-/** Past this the step hangs. */
+/** How long a step may go without progress before it counts as hung. */
 export function stepLimitMs(step: Activity["step"], times: StepTimes): number {
   const { idleTimeoutMs, stopTimeoutMs, healthTimeoutMs } = times;
   const limits: Record<Activity["step"], number> = {

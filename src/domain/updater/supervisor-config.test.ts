@@ -10,7 +10,7 @@ const ACCEPTS = { accepts_remote_config: true };
 const AGENT = { executable: "/x", passthrough_logs: true };
 
 it.each(["", "  reports_remote_config: true\n", "  reports_remote_config: ${env:X:-false}\n"])(
-  "adapts %j to each generation, back and forth, and keeps comments",
+  "adapts a configuration with %j to a new and then an old supervisor, and keeps comments",
   (reports) => {
     const forNew = adaptSupervisorConfig(config(reports), NEW);
     expect(parse(forNew)).toEqual({ capabilities: ACCEPTS, agent: { ...AGENT, collector_crash_log_snippet_kib: 4 } });

@@ -5,7 +5,10 @@ import { needsReportsRemoteConfig } from "./supervisor-support.ts";
 export type SupervisorBuild = {
   /** Without `v`. */
   version: string;
-  /** Whether it knows `agent.collector_crash_log_snippet_kib`. A supervisor exits on a key that it does not know. */
+  /**
+   * Whether the supervisor knows `agent.collector_crash_log_snippet_kib`. A supervisor exits on a key that it does not
+   * know.
+   */
   hasCrashLogSnippet: boolean;
 };
 
@@ -14,7 +17,10 @@ const CRASH_LOG_SNIPPET = ["agent", "collector_crash_log_snippet_kib"];
 const PASSTHROUGH_LOGS = ["agent", "passthrough_logs"];
 const CRASH_LOG_KIB = 4;
 
-/** The edited text, with its comments. The same text when nothing needs to change, or when it is not valid YAML. */
+/**
+ * Returns the edited text, with its comments. Returns `text` itself when nothing needs to change, or when it is not
+ * valid YAML.
+ */
 export function adaptSupervisorConfig(text: string, build: SupervisorBuild): string {
   return editYaml(text, (config) => {
     if (config.getIn(["capabilities", "accepts_remote_config"]) !== true || !config.hasIn(["agent", "executable"]))
@@ -23,7 +29,8 @@ export function adaptSupervisorConfig(text: string, build: SupervisorBuild): str
     else config.deleteIn(REPORTS_REMOTE_CONFIG);
     if (build.hasCrashLogSnippet) setDefault(config, CRASH_LOG_SNIPPET, CRASH_LOG_KIB);
     else config.deleteIn(CRASH_LOG_SNIPPET);
-    // Otherwise the collector's output goes to a file that is emptied at each restart, and with it the cause.
+    // Otherwise the collector's output goes to a file that is emptied at each restart, which loses the cause of a
+    // crash.
     setDefault(config, PASSTHROUGH_LOGS, true);
   });
 }

@@ -16,7 +16,7 @@ it.each([
   ["0.149.0", "0.149.0", true],
   ["0.149.0", "0.164.1", true],
   [undefined, "0.149.0", true],
-])("supervisor %s with collector %s: runs %s", (supervisor, collector, runs) => {
+])("supervisor %s can run upstream collector %s: %s", (supervisor, collector, runs) => {
   expect(collectorProblem(supervisor, collector, "otelcol-contrib") === undefined).toBe(runs);
   expect(collectorProblem(supervisor, collector, "otelcol-acme")).toBeUndefined();
 });
@@ -28,7 +28,7 @@ it.each([
   ["0.161.0", { supported: true, untested: false, needsKey: false }],
   ["0.164.1", { supported: true, untested: false, needsKey: false }],
   ["0.165.0", { supported: true, untested: true, needsKey: false }],
-])("supervisor %s: %o", (version, expected) => {
+])("classifies supervisor %s as %o", (version, expected) => {
   expect({
     supported: supervisorProblem(version) === undefined,
     untested: isUntestedSupervisor(version),

@@ -29,7 +29,7 @@ export const needsReportsRemoteConfig = (version: string): boolean => isBefore(v
 /** Other distributions number their releases as they like, so their versions say nothing about the collector inside. */
 const UPSTREAM_VERSIONED = new Set(["otelcol", "otelcol-contrib", "otelcol-k8s", "otelcol-otlp"]);
 
-/** Why this supervisor cannot run this collector. Undefined when it can, and when the versions do not tell. */
+/** Why this supervisor cannot run this collector. Undefined if it can, or if the versions are not enough to decide. */
 export function collectorProblem(
   supervisorVersion: string | undefined,
   collectorVersion: string,

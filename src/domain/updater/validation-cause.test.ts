@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { validationCause } from "./validation-cause.ts";
 
-// as collector 0.164.1 words them
+// The messages in this file use the wording of collector 0.164.1.
 const UNKNOWN_TYPE = `'receivers' unknown type: "kafka" for id: "kafka/x" (valid values: [nop otlp])`;
 
 it("names each unknown component once", () => {

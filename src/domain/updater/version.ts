@@ -8,13 +8,16 @@ import semver from "semver";
 export function normalizeVersion(text: string): string | undefined {
   const bare = text.startsWith("v") ? text.slice(1) : text;
   const parsed = semver.parse(bare);
-  // semver is lenient about white space and drops build metadata from `version`; only the very same text counts
+  // semver is lenient about white space and drops build metadata from `version`; only an exact round trip counts
   if (parsed === null || `${parsed.version}${parsed.build.length > 0 ? `+${parsed.build.join(".")}` : ""}` !== bare)
     return undefined;
   return bare;
 }
 
-/** As people type it: `v0.162.0` and `0.162.0` are the same version. Other text stays as it is. */
+/**
+ * Removes the `v` prefix from user input, so that `v0.162.0` and `0.162.0` are the same version. Other text stays as it
+ * is.
+ */
 export const withoutV = (text: string): string => text.replace(/^v(?=\d)/, "");
 
 /** Adds the `v` prefix. An empty version stays empty. */
@@ -24,8 +27,9 @@ export const withV = (version: string): string => (version === "" ? "" : `v${ver
 export const isSemver = (text: string): boolean => normalizeVersion(text) !== undefined;
 
 /**
- * Negative when `a` is older. A release is newer than its candidate; 0.15.2 is newer than 0.9.0. Agents report any text, so
- * this never throws: other text sorts before every version. A check that must rule out a downgrade also asks `isSemver`.
+ * Negative when `a` is older. A release is newer than its candidate; 0.15.2 is newer than 0.9.0. Agents report any
+ * text, so this never throws: other text sorts before every version. A check that must rule out a downgrade must also
+ * call `isSemver`.
  */
 export function compareVersions(a: string, b: string): number {
   const [first, second] = [semver.parse(a), semver.parse(b)];

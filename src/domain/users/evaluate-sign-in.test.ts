@@ -36,24 +36,27 @@ describe("a user's role at sign-in", () => {
       role: "operator",
     });
   });
-  it.each(["__proto__.x", "constructor.name", "email.length", "groups.0.x"])("is not found along %s", (roleClaim) => {
-    expect(evaluateSignIn(claims, { ...rules, roleClaim })).toMatchObject({ code: "sign_in_no_role" });
-  });
+  it.each(["__proto__.x", "constructor.name", "email.length", "groups.0.x"])(
+    "is not found at the claim path %s",
+    (roleClaim) => {
+      expect(evaluateSignIn(claims, { ...rules, roleClaim })).toMatchObject({ code: "sign_in_no_role" });
+    },
+  );
 });
 
 describe("a name is refused", () => {
   it.each([
     ["missing", {}],
-    ["no text", { email: ["ana@example.com"] }],
-    ["only space", { email: "  " }],
-    ["of the system", { email: "System" }],
-    ["of raw signals", { email: "temporal-signal" }],
-    ["with a line break", { email: "ana\nadmin" }],
-    ["that turns the writing round", { email: "ana\u202emoc" }],
+    ["not a string", { email: ["ana@example.com"] }],
+    ["only white space", { email: "  " }],
+    ["reserved for the system", { email: "System" }],
+    ["reserved for Temporal signals", { email: "temporal-signal" }],
+    ["split by a line break", { email: "ana\nadmin" }],
+    ["reversed by a bidirectional control", { email: "ana\u202emoc" }],
     ["too long", { email: "a".repeat(201) }],
     ["not verified", { email: "ana@example.com", email_verified: false }],
-    ["not verified, said as a string", { email: "ana@example.com", email_verified: "false" }],
-    ["not verified, said as a number", { email: "ana@example.com", email_verified: 0 }],
+    ["not verified, with email_verified as a string", { email: "ana@example.com", email_verified: "false" }],
+    ["not verified, with email_verified as a number", { email: "ana@example.com", email_verified: 0 }],
   ])("when it is %s", (_what, said) => {
     expect(evaluateSignIn({ groups: ["staff"], ...said }, rules)).toMatchObject({ code: "sign_in_name_refused" });
   });

@@ -7,11 +7,11 @@ export type SignInRules = {
   nameClaim: string;
   /** The claim with groups or roles; dots lead into objects (`realm_access.roles`). */
   roleClaim: string;
-  /** Values of that claim for each role; `*`: everybody whom the provider lets sign in. */
+  /** Values of that claim for each role; `*` matches every user that the provider signs in. */
   roles: Readonly<Record<Role, readonly string[]>>;
   /** Values of that claim that give a role for some fleets. */
   fleetRoles?: readonly (FleetRole & { groups: readonly string[] })[] | undefined;
-  /** Only people who signed in this way count for `two_person`. */
+  /** If true, only users who signed in through the identity provider count for `two_person`. */
   requiredForTwoPerson?: boolean;
 };
 type Claims = Readonly<Record<string, unknown>>;
@@ -26,7 +26,8 @@ const MAX_NAME_CHARS = 200;
 
 /**
  * The highest global role and all fleet roles of the user, or why there are none. A name that is missing, reserved, not
- * printable, or an address that the provider has not verified is refused: it would stand in approvals and in the audit log.
+ * printable, or an address that the provider has not verified is refused, because it would appear in approvals and in
+ * the audit log.
  */
 export function evaluateSignIn(claims: Claims, rules: SignInRules): SignInVerdict {
   const said = claimOf(claims, rules.nameClaim);
@@ -42,7 +43,7 @@ export function evaluateSignIn(claims: Claims, rules: SignInRules): SignInVerdic
   return { do: "refuse", code, name, claim: rules.roleClaim };
 }
 
-/** The provider only points to the claim, as Entra ID does for a user with more than 200 groups. */
+/** Whether the provider sent only a reference to the claim, as Entra ID does for a user with more than 200 groups. */
 function isOmitted({ _claim_names: elsewhere, hasgroups }: Claims, claim: string): boolean {
   if (claim === "groups" && isTrue(hasgroups)) return true;
   return typeof elsewhere === "object" && elsewhere !== null && Object.hasOwn(elsewhere, claim);
@@ -54,7 +55,7 @@ const isTrue = (value: unknown): boolean => value === true || (typeof value === 
 function refusedName(name: string, claims: Claims, { nameClaim, roleClaim }: SignInRules): string | undefined {
   if (name === "")
     return `the identity provider returned no ${nameClaim} claim; add its scope to the client, or set auth.oidc.nameClaim`;
-  // oxlint-disable-next-line no-control-regex -- what is looked for
+  // oxlint-disable-next-line no-control-regex -- the pattern must match control characters
   if (name.length > MAX_NAME_CHARS || /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2066-\u2069]/.test(name))
     return `the ${nameClaim} claim is longer than ${MAX_NAME_CHARS} characters or contains unprintable characters`;
   if (RESERVED.has(name.toLowerCase())) return `${name} is reserved`;
@@ -64,7 +65,10 @@ function refusedName(name: string, claims: Claims, { nameClaim, roleClaim }: Sig
   return undefined;
 }
 
-/** A claim by its own name (which may hold dots: some providers use URLs), else along its dots. */
+/**
+ * Looks up a claim by its full name, which may contain dots because some providers use URLs. Otherwise treats the name
+ * as a dotted path.
+ */
 function claimOf(claims: Claims, name: string): unknown {
   if (Object.hasOwn(claims, name)) return claims[name];
   return name.split(".").reduce<unknown>((at, key) => {

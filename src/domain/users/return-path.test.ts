@@ -2,9 +2,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isLocalPath } from "./return-path.ts";
 
-describe("a path of this server", () => {
+describe("isLocalPath", () => {
   it.each(["/", "/rollouts/edge/9?tab=log#x", "/agents?q=a%20b", "/apis", "/login-help", "/@user", "/a//b"])(
-    "is %s",
+    "accepts %s",
     (path) => {
       expect(isLocalPath(path)).toBe(true);
     },
@@ -23,10 +23,10 @@ describe("a path of this server", () => {
     "/api/v1/me",
     "/x/../api/v1",
     `/${"a".repeat(2_000)}`,
-  ])("is not %j", (path) => {
+  ])("rejects %j", (path) => {
     expect(isLocalPath(path)).toBe(false);
   });
-  it("leads to no other host, whatever is written [P3]", () => {
+  it("accepts no path that leads to another host [P3]", () => {
     const piece = fc.constantFrom("/", "\\", ".", "..", "evil.example", ":", "@", "%2f", "?", "#", "\t", "a");
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {

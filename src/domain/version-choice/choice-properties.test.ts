@@ -21,7 +21,7 @@ const anyRange = fc.oneof(
   fc.constant("0.161.x"),
   fc.constant("*"),
 );
-/** Every frame that validation lets through: the default lies inside. */
+/** Any valid `version.choice`, whose default is within the allowed range or list. */
 const anyFrame = fc
   .oneof(
     anyRange.map((range) => ({ range })),
@@ -69,7 +69,7 @@ type FleetState = {
 };
 const FRESH: FleetState = { changeKey: null, plannedKey: null, seenCommit: null, seenChoice: null, held: null };
 
-/** The server in one variable: rows of choices, of the fleet and its hosts; each plan is carried out at once. */
+/** An in-memory model of the server: one choice, one fleet and its hosts. Each plan is carried out at once. */
 function createModel() {
   let fleet = fleetOf("edge", { choice: { range: "*", default: "0.161.0" } });
   let commits = 0;
@@ -90,7 +90,7 @@ function createModel() {
       const [mark] = markDrops(drops, { objects: [fleet] }, moves);
       if (drops.length > 0) choice = undefined;
       if (name !== fleet.name) {
-        state = FRESH; // the rows of another fleet
+        state = FRESH; // a renamed fleet starts without state
         newest = null;
         dropped = null;
       }
@@ -181,7 +181,7 @@ function createModel() {
   return { step: (step: Step) => apply[step.do](step as never), plan, carryOut, hosts, fleet: () => fleet };
 }
 
-/** The rule in other words than the code's. */
+/** Whether this is a forbidden downgrade, written independently of the planner's rule. */
 const isDown = (fleet: Fleet, { version, stepDown }: Host, to: string): boolean =>
   fleet.spec.version?.allowDowngrade !== true && compareVersions(to, version) < 0 && to !== stepDown;
 
@@ -206,7 +206,7 @@ test("any commits and choices stay in range, cause no forbidden downgrade, and b
           expect(host && isDown(fleet, host, wanted)).toBe(false);
         }
         if (plan.hold !== null) expect(moves).toEqual([]);
-        // a drop after which the same is wanted as before it is no change
+        // A dropped choice is not a change if the desired version stays the same.
         const isChange = name !== fleet.name || model.hosts.some(({ before }) => before !== null && before !== wanted);
         const needsDown = model.hosts.some((host) => isDown(fleet, host, wanted));
         if (isFirst) expect(plan.hold !== null).toBe(isChange && needsDown);
@@ -218,6 +218,6 @@ test("any commits and choices stay in range, cause no forbidden downgrade, and b
     }),
     { numRuns: 1_000, seed: 39 },
   );
-  // the generator reaches what the property is about
+  // Checks that the generated cases include enough drops, blocked fleets and renames.
   expect(Math.min(drops, holds, renames)).toBeGreaterThan(20);
 });

@@ -8,9 +8,9 @@ import { isAllowedChoice } from "../gitops/kinds/fleet.ts";
 
 export type Frame = NonNullable<NonNullable<Fleet["spec"]["version"]>["choice"]>;
 export type Choice = {
-  /** Grows with each choice, of any fleet: the same version with another reason is another choice. */
+  /** Increases with each choice, across all fleets. Choosing the same version with another reason gives a new ID. */
   id: string;
-  /** Belongs to the name of the fleet. */
+  /** A choice is tied to the fleet's name, so a rename drops it. */
   fleet: string;
   distribution: string;
   version: string;
@@ -27,11 +27,11 @@ export type Choices = ReadonlyMap<string, Choice>;
 /** Describes the allowed versions for users. */
 export const frameText = ({ range, list }: Frame): string => range ?? `one of ${(list ?? []).join(", ")}`;
 
-/** The choice, if Git allows it as it is now; null: Git's own version counts. */
+/** The choice, if Git currently allows it. Otherwise null, and the version in Git applies. */
 export const chosenIn = (fleet: Fleet, choice: Choice | undefined): Choice | null =>
   choice === undefined || whyNotAllowed(choice, fleet) !== null ? null : choice;
 
-/** Why Git does not allow this choice; null: it does. */
+/** Why Git does not allow this choice, or null if it does. */
 export function whyNotAllowed(
   { fleet: name, distribution, version }: Pick<Choice, "fleet" | "distribution" | "version">,
   fleet: Fleet | undefined,
@@ -45,7 +45,7 @@ export function whyNotAllowed(
   return isAllowedChoice(wanted.choice, version) ? null : `Git allows only ${frameText(wanted.choice)} for ${name}`;
 }
 
-/** May `version` be chosen for this fleet? Undefined: yes. */
+/** Why `version` may not be chosen for this fleet, or undefined if it may. */
 export function refuseChoice(fleet: Fleet, version: string): Failure | undefined {
   const { name, source } = fleet;
   const wanted = fleet.spec.version;

@@ -8,9 +8,9 @@ import { whyNotAllowed, type Choice, type Choices } from "./choice.ts";
 
 export type Drop = {
   choice: Choice;
-  /** For people: what Git says instead. */
+  /** Why Git no longer allows the choice, as text for users. */
   because: string;
-  /** Git has the fleet no more. */
+  /** The fleet is no longer in Git. */
   isGone: boolean;
 };
 
@@ -48,6 +48,6 @@ export function markDrops(
   return [...marks.values()];
 }
 
-/** For people: "the choice of 0.163.0 by kim was dropped: Git allows only >=0.160.0 <0.163.0 for edge". */
+/** For example "the choice of 0.163.0 by kim was dropped: Git allows only >=0.160.0 <0.163.0 for edge". */
 export const dropText = ({ choice, because }: { choice: Pick<Choice, "version" | "by">; because: string }): string =>
   `the choice of ${choice.version} by ${choice.by} was dropped: ${because}`;

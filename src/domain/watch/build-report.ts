@@ -11,7 +11,7 @@ import { dumpOf, rawOf, type ReportedFile } from "./reported-config.ts";
 import { findUpgradeEffects } from "./upgrade-findings.ts";
 
 export type Group = Pick<WatchedReportGroup, "id" | "serviceName" | "version" | "hosts" | "unhealthy" | "examples"> & {
-  /** From `sharedFiles`. */
+  /** The group's configuration files, as `sharedFiles` returns them. */
   files: readonly ReportedFile[];
 };
 
@@ -19,7 +19,7 @@ export type Group = Pick<WatchedReportGroup, "id" | "serviceName" | "version" | 
 const MAX_CANDIDATES = 20;
 /** An outlier has at most a fifth of the hosts of the group that it resembles, and at most five differences. */
 const OUTLIER = { ratio: 5, differences: 5 };
-/** A host's configuration is not trusted to be small. */
+/** Limits each list in the report, because a host can report an arbitrarily large configuration. */
 const MAX_ITEMS = 100;
 
 /** `groups`: largest first. */
@@ -73,7 +73,7 @@ const findingsOf = (config: Plain): WatchedReportGroup["findings"] =>
       advice: ADVICE[code] ?? ISSUE_CODES[code].todo,
     }));
 
-/** Where the advice of `validate` assumes a fleet. */
+/** Replaces advice from `validate` that assumes a fleet, because watched hosts have none. */
 const ADVICE: Partial<Record<Mistake["code"], string>> = {
   unused_component: "List the component under service, or remove it.",
 };

@@ -7,12 +7,18 @@ import { valueAt } from "../value-at.ts";
 
 type Config = Record<string, unknown>;
 
-/** Where two have the same value, as `host.name` and `k8s.pod.name` do in a pod, the earlier one names it. */
+/**
+ * If two attributes have the same value, as `host.name` and `k8s.pod.name` do in a pod, the first in this list names
+ * the placeholder.
+ */
 const ATTRIBUTES = ["k8s.pod.name", "k8s.node.name", "host.name", "k8s.pod.ip", "k8s.node.ip", "service.instance.id"];
 const PLACEHOLDERS = [...ATTRIBUTES, "host.ip"];
-/** A backend may have the same name as a host, so these stay in the address of an exporter. */
+/** A backend may have the same name as a host, so these attributes are not replaced in an exporter's endpoint. */
 const OWN_NAMES = new Set(["k8s.pod.name", "host.name"]);
-/** Common addresses, and plain words: a host named `web` says nothing about the folder `/var/log/web`. */
+/**
+ * Values that are never replaced: common addresses and plain words. A host named `web` may be unrelated to the folder
+ * `/var/log/web`.
+ */
 const SHARED = /^(?:127\.0\.0\.1|0\.0\.0\.0|::1?|[a-z]*|.{0,2})$/i;
 const IP_ADDRESS = /^(?:(\d{1,3}(?:\.\d{1,3}){3})(?::\d+)?|\[([\da-f:]+)\]:\d+)$/;
 

@@ -8,7 +8,10 @@ type Config = Record<string, unknown>;
 /** `data` is undefined if the file is unreadable. */
 export type ReportedFile = { name: string; data: Config | undefined };
 
-/** With `reports_raw_config`, the configuration as written comes beside the dump of the collector's structures. */
+/**
+ * With `reports_raw_config`, a collector reports its configuration as written under this name, in addition to the dump
+ * of its effective one.
+ */
 const RAW = "raw";
 
 /** With the raw file, every expanded variable is shown as its reference. Without it, secrets are found by heuristic. */
@@ -35,7 +38,7 @@ export const rawOf = (files: readonly ReportedFile[]): Config | undefined =>
 export const dumpOf = (files: readonly ReportedFile[]): Config | undefined =>
   files.find(({ name }) => name !== RAW)?.data ?? rawOf(files);
 
-/** What the `opamp` extension says about the host is no difference in behavior. */
+/** Removes the host's identity from the `opamp` extension's settings, because it does not affect behavior. */
 function withoutIdentity(config: Config): Config {
   if (!isMap(config["extensions"])) return config;
   const extensions = Object.entries(config["extensions"]).map(([id, settings]): [string, unknown] => {

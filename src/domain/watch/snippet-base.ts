@@ -18,12 +18,12 @@ export type SnippetBase = {
   extensions: string[];
   /** The container's variables. */
   env: unknown[];
-  /** The Helm value that holds the configuration. */
+  /** The Helm value that contains the configuration. */
   configKey: "config" | "alternateConfig";
   resource?: { name: string; namespace?: string };
 };
 
-/** The chart's default, which its probes need. */
+/** The Helm chart's default extensions, which its probes need. */
 export const CHART_EXTENSIONS = ["health_check"];
 const CHART_KEYS = ["mode", "config", "alternateConfig", "presets", "image", "extraEnvs", "configMap", "command"];
 export const RESOURCE = { apiVersion: "opentelemetry.io/v1beta1", kind: "OpenTelemetryCollector" } as const;
@@ -91,7 +91,7 @@ function readResource(files: readonly Input[], label: string): SnippetBase {
   };
 }
 
-/** A name goes into shell commands. */
+/** Names are checked strictly, because they are inserted into shell commands. */
 const isName = (value: unknown): value is string => typeof value === "string" && /^[a-z\d][a-z\d.-]*$/.test(value);
 
 const BY_HAND = "Request the snippet without your files, and merge it by hand.";

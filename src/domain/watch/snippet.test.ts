@@ -35,12 +35,12 @@ test.each<[string, SnippetTarget, string[], string[]]>([
   ["the last values", "helm", ["config: {service: {extensions: [a]}}", "mode: daemonset"], ["a"]],
   ["a resource", "operator", [`kind: Service\n---\n${resource("{config: {service: {extensions: [a]}}}")}`], ["a"]],
   ["a list of one resource", "operator", [`{kind: List, items: [${resource("{config: {}}")}]}`], []],
-])("keeps the extensions of %s", (_, target, texts, kept) => {
+])("the snippet keeps the existing extensions, given %s", (_, target, texts, kept) => {
   const root = { file: [], helm: ["config"], operator: ["spec", "config"] }[target];
   expect(snippetOf(target, texts).at(...root, "service", "extensions")).toEqual([...kept, OURS]);
 });
 
-test("without the user's files, it sets no list that it cannot know, and warns", () => {
+test("without the user's files, the snippet sets no list that it cannot know, and warns", () => {
   expect(snippetOf("file", []).at("service")).toBeUndefined();
   expect(snippetOf("operator", []).at("spec", "config", "service")).toBeUndefined();
   for (const target of ["file", "helm", "operator"] as const) expect(snippetOf(target, []).warnings).toHaveLength(1);
@@ -54,7 +54,7 @@ test("the chart's alternateConfig has no defaults, and takes the place of config
 test.each<[SnippetTarget, string, string[], string[]]>([
   ["helm", "extraEnvs: ENV", ["extraEnvs"], ["config"]],
   ["operator", resource("{config: {}, env: ENV}"), ["spec", "env"], ["spec", "config"]],
-])("for %s, it keeps the variables, and only the Secret has the token", (target, text, envPath, configPath) => {
+])("the snippet for %s keeps the variables, and only the Secret has the token", (target, text, envPath, configPath) => {
   const own = '[{name: FLAG, value: "on"}, {name: MYRIARCH_POD_IP, value: old}]';
   const { at, content, secret = "" } = snippetOf(target, [text.replace("ENV", own)]);
   const [first, ...added] = at(...envPath) as { name: string; valueFrom: unknown }[];
@@ -87,7 +87,7 @@ test.each<[SnippetRequest["server"], string, unknown]>([
     "wss://a/v1/opamp",
     { ca_pem: "x", include_system_ca_certs_pool: true },
   ],
-])("connects to %j", (server, endpoint, tls) => {
+])("the snippet has the right endpoint and TLS settings for the server %j", (server, endpoint, tls) => {
   expect(snippetOf("file", [PIPELINES], server).at("extensions", OURS)).toEqual({
     server: { ws: { endpoint, headers: { Authorization: "Bearer planted" }, tls } },
   });
@@ -129,7 +129,7 @@ test.each<[SnippetTarget, string, string]>([
   ["operator", `${resource("{config: {}}")}\n---\n${resource("{config: {}}")}`, "2 OpenTelemetryCollector"],
   ["operator", resource("{config: 'receivers: {}'}"), "v1beta1"],
   ["operator", resource("{config: {}}", "a; b"), "name"],
-])("for %s, it refuses %s", (target, text, cause) => {
+])("the snippet for %s refuses the input %s", (target, text, cause) => {
   const attempt = () => snippetOf(target, [text]);
   expect(attempt).toThrow(ImportRefused);
   expect(attempt).toThrow(cause);

@@ -1,4 +1,7 @@
-/** When an attempt must be evaluated again if its host reports nothing. Every clock of `evaluateAttempt` is listed here. */
+/**
+ * When an attempt must be evaluated again if its host reports nothing. Every deadline that `evaluateAttempt` uses must
+ * be listed here.
+ */
 import { UNANSWERED_MS } from "../../agents/config-state.ts";
 import { isInFlight } from "../phases.ts";
 import { repairDeadlineMs } from "./already-unhealthy.ts";
@@ -6,11 +9,14 @@ import type { AttemptFacts, Evidence, Transition } from "./attempt-facts.ts";
 import { evaluateAttempt } from "./evaluate-attempt.ts";
 import { handoverDeadlineMs } from "./evaluate-handover.ts";
 
-/** `written`: the transition that this evidence caused. Null: the attempt has left flight. Infinity: only a report can move it. */
+/**
+ * Returns null if the attempt is no longer in flight, and Infinity if only a report can advance it. `written` is the
+ * transition that this evidence caused.
+ */
 export function nextEvaluationMs(at: Evidence, written?: Transition): number | null {
   if (written === undefined) return nextClockMs(at);
   if (!isInFlight(written.phase)) return null;
-  // It has another offer now, which the evidence does not show.
+  // The transition closed the offer, so the evidence is out of date.
   if (written.close !== undefined) return at.nowMs;
   const after = { ...at, attempt: factsAfter(at.attempt, written, at.nowMs) };
   return evaluateAttempt(after) === undefined ? nextClockMs(after) : at.nowMs;
@@ -34,7 +40,7 @@ function nextClockMs(at: Evidence): number {
 
 const kept = <T>(next: T | undefined, now: T): T => (next === undefined ? now : next);
 
-/** The attempt once `to` is written. A phase that is not in flight is left to the caller. */
+/** The attempt's facts after `to` is written. The caller must handle a new phase that is not in flight. */
 export const factsAfter = (facts: AttemptFacts, to: Transition, nowMs: number): AttemptFacts => ({
   ...facts,
   phase: isInFlight(to.phase) ? to.phase : facts.phase,

@@ -1,7 +1,7 @@
 /**
- * A configuration that failed is reverted at once; if the second part of two fails, both are. A package alone is
- * the host's to roll back: a version that it accepted stays until someone asks, unless the collector keeps exiting.
- * A rollback is reverted in the same way if it stops the collector. If the host refuses the revert too, it gets its
+ * Reverts a failed update on one host. A failed configuration is reverted at once; if the second of two parts fails,
+ * both are. The host itself rolls back a failed package, and keeps a version that it accepted unless the collector
+ * keeps exiting. A rollback that stops the collector is reverted too. If the host also rejects the revert, it gets its
  * earlier configurations, newest first.
  */
 import { BASE_CONFIG, BASE_CONFIG_WITHOUT_NOP, isBaseConfig } from "../../agents/base-config.ts";
@@ -21,12 +21,12 @@ import {
 } from "./attempt-facts.ts";
 import type { Direction, OfferPart } from "../phases.ts";
 
-/** `lastApplied`: the configuration of ours that the host reported APPLIED last, whatever it reports now. */
+/** `lastApplied`: the latest configuration from Myriarch that the host reported as APPLIED, whatever it reports now. */
 type HostConfigs = { config: string | null; configStatus: number; lastApplied: string | null; lacksNop?: boolean };
 
 /**
- * What a failure reverts to in a rollback, or when the plan found no applied configuration on the host. Null: the plan
- * found one, or the attempt leaves the configuration as it is.
+ * The configuration to revert to if a rollback fails, or if the plan found no applied configuration on the host. Null
+ * if the plan found one, or if the attempt does not change the configuration.
  */
 export function fallbackConfigOf(target: TargetChange, host: HostConfigs, direction: Direction): string | null {
   const { config } = goalOf(target, direction);
@@ -38,7 +38,7 @@ export function fallbackConfigOf(target: TargetChange, host: HostConfigs, direct
   return host.lastApplied === null || host.lastApplied === config ? base.hash : host.lastApplied;
 }
 
-/** The evidence with a target that leads from what the host ran to the attempt's goal, also in a rollback. */
+/** For a rollback, rewrites the target as a change from the host's previous state to the attempt's goal. */
 function asStarted(at: Evidence): Evidence {
   const { target, attempt, past } = at;
   if (attempt.direction === "forward") return at;
@@ -67,7 +67,7 @@ export function failOrRevert(
   return { phase: isBack ? "failed" : end, ...cause };
 }
 
-/** As `failOrRevert` in the health wait, and a version is reverted even if nothing else changed. */
+/** Like `failOrRevert` during the health wait, but also reverts an update that changed only the version. */
 export function failAndRevertAll(evidence: Evidence, failureClass: FailureClass, error: string): Transition {
   const at = asStarted(evidence);
   const isVersionAlone = at.target.toConfig === null && at.target.fromVersion !== null;
@@ -76,7 +76,7 @@ export function failAndRevertAll(evidence: Evidence, failureClass: FailureClass,
   return first === undefined ? { phase: "failed", ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
 }
 
-/** A silent host, or one with an unhealthy component, may run the state well. */
+/** Silence or one unhealthy component does not count, because the collector may still be working. */
 function hasStoppedCollector({ collector, target }: Evidence): boolean {
   if (collector === null || target.toConfig === null) return false;
   if (collector.configHash !== target.toConfig) return collector.failedConfig?.hash === target.toConfig;
@@ -84,18 +84,21 @@ function hasStoppedCollector({ collector, target }: Evidence): boolean {
   return isDown || collector.configStatus === CONFIG_STATUS.failed;
 }
 
-/** Undefined when no configuration is among the parts that were begun, or there is none to return to. */
+/** Undefined if the attempt has not started to change the configuration, or has none to revert to. */
 function firstToRevert(at: Evidence): OfferPart | undefined {
   const { target, attempt } = at;
   const parts = partsOf(target, "forward");
   const isAfterAll = attempt.phase === "health_wait";
   const begun = isAfterAll ? parts : parts.slice(0, parts.indexOf(attempt.part) + 1);
   if (!begun.includes("config") || target.fromConfig === null || isFirstUnanswered(at)) return undefined;
-  // The host rolls back a package that fails: only the configuration before it is ours to revert.
+  // The host rolls back a failed package, so the server reverts only the configuration that preceded it.
   return attempt.part === "package" && !isAfterAll ? "config" : revertOrder(target)[0];
 }
 
-/** A host that never acknowledged its first configuration still runs what it had, which may be more than the base. */
+/**
+ * A host that never acknowledged its first configuration still runs its own, which may do more than the base
+ * configuration.
+ */
 function isFirstUnanswered({ target, attempt, collector }: Evidence): boolean {
   if (!isBaseConfig(target.fromConfig) || attempt.phase === "applying") return false;
   return collector?.configHash !== target.toConfig && collector?.failedConfig?.hash !== target.toConfig;
@@ -149,10 +152,13 @@ function endReverted(at: Evidence): Transition {
   return direction === "back" ? { phase, error: `${error}; the host is back on what it ran before` } : { phase };
 }
 
-/** Each try restarts the collector. */
+/** Kept low, because each try restarts the collector. */
 const MAX_EARLIER_CONFIGS = 3;
 
-/** If all fail, the fault is the host's. It then gets its last configuration again, to run once it is repaired. */
+/**
+ * If all earlier configurations fail, the host is at fault. It then gets its last configuration again, to run after a
+ * repair.
+ */
 function nextConfigToTry(at: Evidence): string | undefined {
   const { fromConfig, toConfig } = at.target;
   const { earlierConfigs = [], reverts = [] } = at.past ?? {};

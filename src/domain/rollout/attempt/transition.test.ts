@@ -49,7 +49,7 @@ const EVENTS: [AttemptEvent, readonly Phase[]][] = [
 ];
 
 test.each(EVENTS)(
-  "%j applies only in its phases, never changes a final one, and sets the end exactly with one",
+  "the event %j applies only in its phases, never changes a final phase, and sets finishedMs only when it ends the attempt",
   (event, phases) => {
     const patches = PHASES.flatMap((phase) => {
       const patch = transition(stateIn(phase), event, NOW);

@@ -48,7 +48,7 @@ export type AttemptFields = Pick<
   fallbackConfig: string | null;
   ranVersion: string | null;
   stepBack: StepBack | null;
-  /** The start time of the updater's attempt that was known at the offer. */
+  /** The start time of the last attempt that the updater had reported when the offer was made. */
   seenAttempt: string | null;
 };
 export type AttemptPatch = Partial<AttemptFields>;
@@ -75,21 +75,21 @@ type Offer = Pick<
 >;
 
 export type AttemptEvent =
-  /** `part` null: the host has the state already, and needs only the health wait. */
+  /** `part` is null if the host already has the desired state and needs only the health wait. */
   | ({ is: "offered"; part: OfferPart | null } & Offer)
   /** The result of `evaluateAttempt`, for the facts that it was given. */
   | { is: "evaluated"; from: Pick<AttemptFacts, "phase" | "healthFromMs" | "silentFromMs">; to: Transition }
-  /** `only`: attempts in other phases continue. Without `error`, the attempt keeps its own. */
+  /** `only` restricts the event to those phases. Without `error`, the attempt keeps its current error. */
   | { is: "cancelled"; code: CancelCode | ErrorCode; error?: string; only?: "pending" | "in_flight" }
-  /** Its offer was closed before the host got it. */
+  /** The attempt's offer was closed before the host got it. */
   | { is: "offer_withdrawn" }
-  /** The database was restored, so what it says about work in flight is out of date. */
+  /** The database was restored, so the stored progress of attempts in flight is out of date. */
   | { is: "restored" }
   | { is: "postponed"; untilMs: number }
   | { is: "assigned"; wave: number | null }
   /** A first configuration needs a version that cannot be offered now. */
   | { is: "needs_version" }
-  /** A host that was planned as new carries traffic, so it takes a slot. */
+  /** A host that was planned as new turns out to carry traffic, so its attempt needs a slot. */
   | { is: "adopted" }
   | { is: "host_moved"; message: string }
   /** The host left while it was being reverted, so waiting is pointless. */
@@ -98,10 +98,10 @@ export type AttemptEvent =
   | { is: "regressed" }
   /** The offer that would revert the host cannot be opened. */
   | { is: "no_way_back" }
-  /** A successful step back is recorded as the return that it was. */
+  /** A step back succeeded, so the attempt is recorded as a rollback. */
   | { is: "stepped_back" };
 
-/** Undefined: the event does not apply to an attempt in this state. A final phase never changes. */
+/** Returns undefined if the event does not apply to an attempt in this state. A final phase never changes. */
 export function transition(state: AttemptState, event: AttemptEvent, nowMs: number): AttemptPatch | undefined {
   const { phase } = state;
   const when = (applies: boolean, patch: AttemptPatch): AttemptPatch | undefined => (applies ? patch : undefined);

@@ -12,7 +12,10 @@ test.each([
   [10, ["metrics", "traces"], false],
   [20, ["metrics"], false],
   [null, ["metrics"], false],
-])("a host last updated at %s may lose only what was accepted since", (updatedMs, signals, isWaived) => {
-  const accepted = acceptedFor(updatedMs, ROLLOUTS, [drop("metrics")]);
-  expect([accepted.allowances.map(({ signal }) => signal), accepted.isWaived]).toEqual([signals, isWaived]);
-});
+])(
+  "a host last updated at time %s gets only the allowances of the catch-up and of later rollouts",
+  (updatedMs, signals, isWaived) => {
+    const accepted = acceptedFor(updatedMs, ROLLOUTS, [drop("metrics")]);
+    expect([accepted.allowances.map(({ signal }) => signal), accepted.isWaived]).toEqual([signals, isWaived]);
+  },
+);

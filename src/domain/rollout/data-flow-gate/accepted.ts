@@ -1,12 +1,15 @@
-/** A host that missed a rollout is checked as that rollout's hosts were in the end: what a user accepted there counts. */
+/** When a host catches up, its data flow check allows the drops that users accepted in the rollouts that it missed. */
 import type { Allowance, Forecast } from "./flow-policy.ts";
 import { allowancesOf } from "./forecasts.ts";
 
-/** `isWaived`: a user has overridden the gate's doubts. */
+/** `isWaived`: a user has overridden the data flow hold. */
 export type Accepted = { allowances: readonly Allowance[]; isWaived: boolean };
 export type AcceptingRollout = Accepted & { finishedMs: number; forecasts?: readonly Forecast[] };
 
-/** `updatedMs`: when the host's last successful update, and its rollout, ended. Null: it has had none, so it missed none. */
+/**
+ * `updatedMs`: when the host's last successful update, and its rollout, ended. Null if the host was never updated, in
+ * which case it missed no rollout.
+ */
 export function acceptedFor(
   updatedMs: number | null,
   succeeded: readonly AcceptingRollout[],

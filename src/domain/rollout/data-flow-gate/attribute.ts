@@ -1,4 +1,4 @@
-/** Decides whether the change caused a symptom that has lasted. */
+/** Decides whether the change caused a sustained symptom. */
 import { SIGNALS } from "../../data-flow/summary.ts";
 import { listText, plural } from "../../plural.ts";
 import {
@@ -15,39 +15,42 @@ import type { Setting, Symptom } from "./probe.ts";
 export type Context = Setting & {
   check: FlowCheck;
   comparisonHosts: readonly ComparisonSamples[];
-  /** A person has overridden this wave's hold. */
+  /** A user has overridden this wave's hold. */
   isWaived: boolean;
   /** The host has run the change for a while. */
   isLate: boolean;
-  /** Its collector has started again since, as after a reboot. */
+  /** The collector has restarted since the change, for example after a reboot. */
   hasRestarted: boolean;
   nowMs: number;
 };
 
-/** Holds the rollout, unless a person has overridden that. */
+/** Marks the check as unconfirmed, which holds the rollout, unless a user has overridden the hold. */
 export const doubt = ({ check, isWaived }: Context, says: string, allowances: Allowance[] = []): FlowCheck =>
   settle(
     { ...check, allowances },
     isWaived ? "no_evidence" : "unconfirmed",
-    // The text becomes the reason of a hold, so it stays as it was.
+    // The message is the reason of a hold, so keep it stable between checks.
     check.state === "unconfirmed" && check.allowances.length > 0 === allowances.length > 0 ? check.says : says,
   );
 
-/** What a user can accept of a doubt. Unexplained silence and memory use are never accepted for other waves. */
+/**
+ * The allowances that a user grants by overriding this symptom's hold. Unexplained silence and memory growth get none,
+ * so later waves are still checked for them.
+ */
 export function acceptable({ allowance, isOrdered = false, probe }: Symptom): Allowance[] {
   return allowance !== null && (isOrdered || probe.isHoldOnly === true || allowance.drop < 1) ? [allowance] : [];
 }
 
-/** The order in which the verdicts of several symptoms win. One cause, such as an outage, may give a host several. */
+/** Precedence of verdicts, highest first. One cause, such as an outage, may give a host several symptoms. */
 const PRECEDENCE: readonly FlowState[] = ["backend", "checking", "suspect", "regressed", "unconfirmed", "no_evidence"];
 
-/** `symptoms`: at least one has lasted. The others only add their signals to the text. */
+/** At least one of `symptoms` must be sustained. The others only add their signals to the message. */
 export function attributeAll(facts: Context, symptoms: readonly Symptom[]): FlowCheck {
   const verdicts = symptoms.filter((it) => it.isSustained).map((it) => attribute(facts, withOthers(it, symptoms)));
   const [first = facts.check] = verdicts.toSorted((a, b) => PRECEDENCE.indexOf(a.state) - PRECEDENCE.indexOf(b.state));
   if (first.state !== "regressed" && first.state !== "unconfirmed") return first;
   const alike = verdicts.filter(({ state }) => state === first.state);
-  // Accepting one doubt must not look as if it settled another.
+  // Offer allowances only if they would resolve every unconfirmed symptom.
   const isAcceptable = first.state === "regressed" || alike.every(({ allowances }) => allowances.length > 0);
   return { ...first, allowances: isAcceptable ? largest(alike.flatMap(({ allowances }) => allowances)) : [] };
 }
@@ -72,7 +75,7 @@ function withOthers(symptom: Symptom, all: readonly Symptom[]): Named {
   };
 }
 
-/** Controls with sparse traffic get this many windows to answer. */
+/** How many windows to wait for comparison hosts with sparse traffic to give a result. */
 const COMPARISON_WINDOWS = 4;
 
 function attribute(given: Context, symptom: Named): FlowCheck {
@@ -119,7 +122,7 @@ function blameChange(facts: Context, symptom: Named, poll: Poll): FlowCheck {
     poll.unaffected === 0 ? "no other host to compare with" : `${plural(poll.unaffected, "other host")} unaffected`;
   // Senders come and go, and start late after a reboot.
   const mayBeSenders = probe.of === "rate" && (facts.isLate || (facts.hasRestarted && check.state !== "checking"));
-  // The controls of a large pool are too few to show where the senders went.
+  // In a large pool, the comparison hosts are too few to show where the senders went.
   const mayHaveMoved =
     probe.of === "rate" &&
     !isChanged &&
@@ -138,7 +141,7 @@ function blameChange(facts: Context, symptom: Named, poll: Poll): FlowCheck {
 }
 
 export function blameBackend({ check, isWaived }: Context, { says, probe }: Symptom, poll: Poll): FlowCheck {
-  // The text becomes the reason of a hold, so it stays as it was.
+  // The message is the reason of a hold, so keep it stable between checks.
   if (check.state === "backend") return settle(check, "backend", check.says);
   const cause = probe.of === "rate" ? "the source of the data" : "the backend";
   const share = `${poll.affected} of ${poll.affected + poll.unaffected}`;

@@ -20,16 +20,19 @@ export type ExporterBaseline = {
   sentRate: number;
   /** The fewest items sent per item accepted that are still normal. */
   share: number;
-  /** Of a filtered or sampled flow: its mean share, and how much that varies from minute to minute. */
+  /** For a filtered or sampled flow: its mean share, and how much that varies from minute to minute. */
   spread?: Spread;
-  /** What it sent per accepted item. Where only connectors feed the signal, per second. Absent in rows of 0.3.0. */
+  /**
+   * The volume sent per accepted item, or per second if only connectors feed the signal. Absent in rows written by
+   * 0.3.0.
+   */
   volume?: { items: Spread; bytes?: Spread };
   failedShare: number;
   /** The backend was rejecting more items than the collector's log could show. */
   hadHiddenRejections?: boolean;
-  /** The fullest that its queue was while it worked; null without a queue. */
+  /** The highest queue fill (0 to 1) while the exporter worked normally. Null if it has no queue. */
   fill: number | null;
-  /** It was in trouble just before the change, so the change cannot be blamed for that. */
+  /** The exporter was failing or falling behind just before the change, so the change cannot be blamed for that. */
   wasFailing: boolean;
 };
 export type ReceiverBaseline = {
@@ -41,9 +44,9 @@ export type ReceiverBaseline = {
   activeShare: number;
   /** The median number of items in a minute with traffic. For a slow scraper, that is one scrape. */
   perBusyMinute: number;
-  /** Its latest rate, if that was even. */
+  /** The receiver's latest rate, if that rate was steady. */
   steady?: Spread;
-  /** Its rate per second in all whole minutes, if there are enough. */
+  /** The receiver's rate per second over all complete minutes. Absent if there are too few of them. */
   overall?: Spread & { minutes: number };
 };
 export type SignalBaseline = {
@@ -53,24 +56,24 @@ export type SignalBaseline = {
   rate: number;
   minRate: number;
   activeShare: number;
-  /** Absent in rows of 0.2.0. */
+  /** Absent in rows written by 0.2.0. */
   receivers?: ReceiverBaseline[];
   refusedShare: number;
   filteredShare: number;
   exporters: ExporterBaseline[];
   /** Exporters that delivered too little to compare, while others did deliver. */
   ignored: string[];
-  /** Not stored: the signal's first traffic came after the change. */
+  /** True if the signal's first traffic came after the change. Never stored. */
   isNew?: boolean;
 };
 export type Baseline = {
   run: string;
   ms: number;
-  /** Empty: the host had no traffic. */
+  /** Empty if the host had no traffic. */
   signals: SignalBaseline[];
   memoryBytes: number | null;
   figures: Figures | null;
-  /** When it was taken, and what the host ran then. Absent in rows of 0.2.0. */
+  /** When the baseline was taken, and what the host ran then. Both are absent in rows written by 0.2.0. */
   takenMs?: number;
   state?: HostState;
 };
@@ -81,7 +84,7 @@ export type HostState = { config: string | null; version: string };
 export const NO_BASELINE: Baseline = { run: "", ms: 0, signals: [], memoryBytes: null, figures: null };
 
 export const BASELINE_MS = 30 * 60_000;
-/** A verdict needs this many items, or with sparse traffic those of two minutes. */
+/** A verdict needs this many items. With sparse traffic, two minutes' worth is enough. */
 export const MIN_ITEMS = 20;
 /** Fewer items than this prove nothing. */
 export const FEWEST_ITEMS = 3;
@@ -250,7 +253,8 @@ function volumeOf(steps: readonly Step[], isDerived: boolean): NonNullable<Expor
 /** What a filter or sampler lets through depends on the data, so its share may vary as much as it did before. */
 function shareOf(steps: readonly Step[], mean: number): Pick<ExporterBaseline, "share" | "spread"> {
   const busy = steps.filter(({ accepted }) => accepted > 0);
-  // More than was accepted is normal only if it always was, as with a connector. Otherwise a backlog was sent.
+  // Sending more than was accepted is normal only if it happened every minute, as with a connector. Otherwise a backlog
+  // was sent.
   if (mean >= 0.9)
     return { share: Math.min(mean, Math.max(1, Math.min(...busy.map(({ sent, accepted }) => sent / accepted)))) };
   if (busy.length < 3) return { share: mean / 2 };

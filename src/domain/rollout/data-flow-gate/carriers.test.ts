@@ -35,7 +35,7 @@ const traffic = (change: typeof NEW_FILTER, hosts: Record<string, [keys: string[
     NOW_S * 1000,
   );
 
-test("a change touches its own pipelines, and a version touches all", () => {
+test("a configuration change touches only the edited pipelines, and a version change touches all", () => {
   expect(streamsOf([NEW_FILTER]).map(({ key }) => key)).toEqual(LOG_KEYS);
   expect(streamsOf([NEW_VERSION])).toHaveLength(5);
   expect(JSON.stringify([NEW_FILTER, streamsOf([NEW_FILTER])])).not.toContain("planted");
@@ -43,7 +43,7 @@ test("a change touches its own pipelines, and a version touches all", () => {
 
 test.each<[string, typeof NEW_FILTER, number, string[]]>([
   ["the host with the touched traffic", NEW_FILTER, 1, ["d"]],
-  ["a host that has it now, not one that had it", NEW_FILTER, 2, ["a", "d"]],
+  ["a host that has the touched traffic now, not one that had it earlier", NEW_FILTER, 2, ["a", "d"]],
   ["the host that tests the most", NEW_VERSION, 1, ["d"]],
   ["hosts that test everything together", NEW_VERSION, 2, ["b", "d"]],
 ])("the canary is %s", (_what, change, upTo, expected) => {
@@ -85,7 +85,7 @@ test("a kept host holds the rollout only when no other host is left to change", 
   expect([2, 1].map((working) => decideOnKept(kept, working).is)).toEqual(["pass", "hold"]);
 });
 
-test("a stream is delivered under its earlier name, and a receiver only if its exporter sends", () => {
+test("a renamed exporter's stream counts as delivered under its old name, and a receiver's only if its exporter sends", () => {
   const renamed = changeTo(
     configOf({ exporters: { other: { endpoint: "a" } } }, { logs: { ...LOGS, exporters: ["other"] } }),
   );
@@ -122,7 +122,7 @@ test.each<[string, object, object[], object[], string[]]>([
     [],
   ],
   ["has no traffic", { logs: LOGS }, [], [], []],
-])("a removal that %s", (_what, pipelines, expected, used, waiting) => {
+])("the streams that need confirmation after a removal that %s", (_what, pipelines, expected, used, waiting) => {
   const policy = freezeFlowPolicy(dataFlow.parse({ expected }));
   const allowances = declaredAllowances(policy, "edge", used);
   const { streams } = traffic(changeTo(configOf({}, pipelines)), { a: [LOG_KEYS] });

@@ -9,9 +9,9 @@ import { describeStreams, remains, unconfirmedRemoval, type TouchedStream } from
 
 /** A stream in one rollout. */
 export type StreamState = TouchedStream & {
-  /** A changed host has delivered it. */
+  /** A changed host has delivered this stream. */
   isTested: boolean;
-  /** The most hosts that carried it at the start of a wave. */
+  /** The highest number of hosts that carried this stream at the start of any wave. */
   hosts: number;
 };
 /** `active`: when each stream last had traffic, in epoch seconds. */
@@ -19,7 +19,7 @@ export type UnchangedHost = { host: string; active: Readonly<Record<string, numb
 /** The unchanged hosts of a rollout, and those of them that carry each stream that is not tested yet. */
 export type Traffic = { unchanged: number; hasChanged: boolean; streams: (StreamState & { carriers: string[] })[] };
 
-/** A removal also matters to a nightly job. */
+/** How far back traffic counts for a removed stream: one day, to include nightly jobs. */
 const REMOVAL_MS = 86_400_000;
 
 /** Senders move, so hosts that had traffic earlier count only if none has it now. */
@@ -30,7 +30,7 @@ export function carriersOf(stream: TouchedStream, hosts: readonly UnchangedHost[
   return current.length > 0 ? current : within(remains(stream) ? BASELINE_MS : REMOVAL_MS);
 }
 
-/** Before the first wave. */
+/** The traffic before the first wave, when no stream is tested yet. */
 export const trafficOf = (
   streams: readonly TouchedStream[],
   hosts: readonly UnchangedHost[],
@@ -44,7 +44,10 @@ export const trafficOf = (
   }),
 });
 
-/** A stream's only carrier tests it itself, unless its traffic could move to a changed host that is untested. */
+/**
+ * Whether a stream's last unchanged carrier must wait. A sole carrier tests the stream itself, unless its traffic could
+ * move to a changed host that has not delivered it yet.
+ */
 const mustWait = ({ isBound, hosts }: StreamState, hasChanged: boolean): boolean => (isBound ? hosts > 1 : hasChanged);
 
 /** For each host, the keys of the streams that it would test. */
@@ -65,7 +68,7 @@ export function hostsToKeep({ streams, hasChanged, unchanged }: Traffic, wave: r
   const kept = new Map<string, string>();
   const lone = new Set(open.flatMap(({ carriers }) => (carriers.length === 1 ? carriers : [])));
   const busy = new Set(open.flatMap(({ carriers }) => carriers));
-  // Where the senders of a lone carrier can go.
+  // A host to keep unchanged, so that the senders of a sole carrier can move to it.
   const spare = wave.findLast((host, at) => (at === wave.length - 1 ? !lone.has(host) : !busy.has(host)));
   for (const stream of open) {
     const carriers = new Set(stream.carriers);

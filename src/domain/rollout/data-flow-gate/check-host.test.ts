@@ -19,7 +19,7 @@ type Rates = {
   metrics?: number;
   mib?: number;
   maybeRejected?: number;
-  /** Of one item. */
+  /** The size of one item. */
   bytes?: number;
   error?: string;
 };
@@ -83,7 +83,7 @@ type Case = {
   before?: Script;
   after: Script;
   comparison?: Script;
-  /** A control that had no traffic before. */
+  /** A comparison host that had no traffic before the change. */
   idle?: Script;
   policy?: object;
   minutes?: number;
@@ -91,7 +91,7 @@ type Case = {
   change?: FlowChange;
 };
 
-/** The check after `untilS`, or at its regression. */
+/** Runs the check until `untilS` or until it finds a regression, and returns its last state. */
 function run({
   before = WELL,
   after,
@@ -177,7 +177,7 @@ test.each<[string, Case, FlowState, number?]>([
   ["the first traffic gets a 401", { before: at(0), after: rejected, untilS: 5 }, "unconfirmed"],
   ["the first traffic meets a closed port", { before: at(0), after: closedPort }, "regressed", 30],
   [
-    "the same on unchanged hosts that get traffic",
+    "the first traffic meets a closed port on unchanged hosts too",
     { before: at(0), after: closedPort, comparison: closedPort },
     "backend",
   ],
@@ -234,12 +234,12 @@ test.each<[string, Case, FlowState, number?]>([
   ],
   ["a pipeline is removed", { before: withMetrics(WELL), after: withMetrics(() => ({})) }, "regressed", 30],
   ["nothing is received any more", { after: at(0), comparison: WELL }, "regressed", 90],
-  ["the same after a short baseline", { after: at(0), minutes: 4 }, "unconfirmed"],
+  ["nothing is received after a short baseline", { after: at(0), minutes: 4 }, "unconfirmed"],
   ["the rate falls by a third", { after: at(54) }, "passed"],
-  ["the same at an edited receiver", { after: at(54), change: MOVED, untilS: 120 }, "unconfirmed"],
+  ["the rate falls by a third at an edited receiver", { after: at(54), change: MOVED, untilS: 120 }, "unconfirmed"],
   ["an edited receiver loses 12%", { after: at(70), change: MOVED }, "unconfirmed"],
   [
-    "one burst does not end the doubt about a step",
+    "one burst interrupts a step down in the rate",
     { after: (s) => at(s === 300 ? 900 : 54)(s), change: MOVED, untilS: 330 },
     "unconfirmed",
   ],
@@ -264,7 +264,7 @@ test.each<[string, Case, FlowState, number?]>([
     "unconfirmed",
   ],
   [
-    "the same step in uneven traffic",
+    "a step in uneven traffic",
     { before: (s) => at(s % 120 === 0 ? 50 : 110)(s), after: at(54), change: MOVED },
     "passed",
   ],
@@ -286,7 +286,7 @@ test.each<[string, Case, FlowState, number?]>([
   ],
   ["the repair of doubled data", { before: to({ otlp: [160, 0, 0] }), after: WELL, change: UNDOUBLED }, "passed"],
   [
-    "half of doubled data is gone without that reason",
+    "half of doubled data is gone although no pipeline was removed",
     { before: to({ otlp: [160, 0, 0] }), after: WELL },
     "unconfirmed",
   ],
@@ -313,14 +313,18 @@ test.each<[string, Case, FlowState, number?]>([
     { after: (s) => (s > 60 ? undefined : WELL(s)), untilS: 600 },
     "unconfirmed",
   ],
-  ["an early doubt does not expire", { after: at(20), minutes: 6, change: MOVED, untilS: 1200 }, "unconfirmed"],
+  [
+    "an early unconfirmed drop lasts for 20 minutes",
+    { after: at(20), minutes: 6, change: MOVED, untilS: 1200 },
+    "unconfirmed",
+  ],
   [
     "one of two jobs is scraped less often",
     { after: at(25), change: scraping([15_000, 60_000], [60_000, 60_000]) },
     "passed",
   ],
   [
-    "the same rate without that reason",
+    "the rate falls although no scrape interval changed",
     { after: at(25), change: scraping([15_000, 60_000], [15_000, 60_000]) },
     "regressed",
   ],
@@ -335,7 +339,11 @@ test.each<[string, Case, FlowState, number?]>([
     { after: (s) => ({ ...to({ otlp: [78, 2, 0] })(s), maybeRejected: 78 }) },
     "unconfirmed",
   ],
-  ["its metrics return", { after: (s) => (s > 60 && s < 600 ? undefined : WELL(s)), untilS: 700 }, "passed"],
+  [
+    "the metrics stop and later return",
+    { after: (s) => (s > 60 && s < 600 ? undefined : WELL(s)), untilS: 700 },
+    "passed",
+  ],
   [
     "nothing arrives after a baseline with one burst",
     { before: (s) => at(s === -300 ? 900 : 80)(s), after: at(0) },
@@ -349,21 +357,25 @@ test.each<[string, Case, FlowState, number?]>([
     "unconfirmed",
   ],
   [
-    "the same on all hosts",
+    "nothing arrives on any host late in the rollout",
     { after: (s) => at(s > 1000 ? 0 : 80)(s), comparison: (s) => at(s > 1000 ? 0 : 80)(s), untilS: 1200 },
     "no_evidence",
   ],
   ["late errors", { after: (s) => (s > 1000 ? rejected : WELL)(s), comparison: WELL, untilS: 1200 }, "regressed"],
-  ["late errors without a control", { after: (s) => (s > 1000 ? rejected : WELL)(s), untilS: 1200 }, "unconfirmed"],
+  [
+    "late errors without a comparison host",
+    { after: (s) => (s > 1000 ? rejected : WELL)(s), untilS: 1200 },
+    "unconfirmed",
+  ],
   ["the backend is down", { after: closedPort, comparison: closedPort }, "backend"],
   ["the sources are down", { after: at(0), comparison: at(0) }, "backend"],
   [
-    "the host retries later than the control",
+    "the host retries later than the comparison host",
     { after: (s) => (s > 140 ? WELL : closedPort)(s), comparison: (s) => (s > 100 ? WELL : closedPort)(s) },
     "passed",
   ],
   [
-    "it was failing before",
+    "the exporter was already failing before the change",
     { before: (s) => (s > -120 ? rejected : WELL)(s), after: rejected, comparison: WELL },
     "no_evidence",
   ],
@@ -396,7 +408,7 @@ test.each<[string, Case, FlowState, number?]>([
     "passed",
   ],
   ["a declared drop excuses no closed port", { after: closedPort, policy: expects("100%") }, "regressed", 30],
-])("%s", (_name, given, state, s) => {
+])("the check reaches the expected state: %s", (_name, given, state, s) => {
   expect(run(given)).toMatchObject({ state, ...(s !== undefined && { s }) });
 });
 
@@ -453,7 +465,7 @@ test("after a revert, a host whose traffic has begun since is not compared with 
   expect(chosen?.figures?.logs.accepted).toBe(80);
 });
 
-test("a host without traffic, or without recent metrics, is no evidence at once", () => {
+test("a host without traffic, or without recent metrics, gets the state no_evidence at once", () => {
   expect(startCheck(mustBaseline(at(0)), undefined).state).toBe("no_evidence");
   expect(baselineOf(samplesOf(WELL, -1200, -240, 60), 0)).toBeUndefined();
   expect(startCheck(undefined, { atMs: 0, unavailable: "disabled" }).state).toBe("no_evidence");
@@ -486,7 +498,7 @@ test.each<[FlowState, number]>([
   expect(checkHost({ ...facts, nowMs: 600_000 }).nextMs).toBe(600_000 + afterMs);
 });
 
-test("a baseline has only the collector's current run", () => {
+test("a baseline uses only samples since the collector's last start", () => {
   const baseline = baselineOf([...samplesOf(WELL, -600, 0, 60), ...samplesOf(keeps(8), 0, 120, 60)], 120_000);
   expect(baseline?.figures?.logs).toEqual({ accepted: 80, sent: 8, failed: 0 });
 });
@@ -502,7 +514,7 @@ test.each<[string, Partial<EarlierCheck>, HostState, number, "earlier" | "fresh"
   ["runs the change of a successful rollout", { isSettled: true }, CHANGED, 20, "fresh"],
   ["was just reverted", { state: "regressed" }, GOOD, 1, "earlier"],
   ["was reverted a while ago", { state: "regressed" }, GOOD, 20, "fresh"],
-])("the baseline of a host that %s", (_name, check, state, minutes, chosen) => {
+])("chooses the right baseline for a host that %s", (_name, check, state, minutes, chosen) => {
   const baselines = {
     earlier: { ...mustBaseline(WELL), state: GOOD },
     fresh: { ...mustBaseline(keeps(8)), state },

@@ -34,7 +34,7 @@ export function lookbackMs(policy: FlowPolicy, baseline?: Baseline, change = UNK
   return leastMs * 2 ** Math.ceil(Math.log2(Math.max(1, neededMs / leastMs)));
 }
 
-/** The longest time between two signs of life that the new configuration explains. */
+/** The longest gap in traffic that the new configuration's scrape intervals and export delays explain. */
 const slowestMs = ({ inputs, outputs }: FlowChange): number =>
   Math.max(
     0,
@@ -42,7 +42,7 @@ const slowestMs = ({ inputs, outputs }: FlowChange): number =>
     ...outputs.map(({ after }) => 2 * (after?.delayMs ?? 0)),
   );
 
-/** How often a watched host reports: rarely enough that its history covers the lookback. */
+/** The report interval of a host under check. It is long enough for the stored samples to cover the lookback. */
 export const watchEveryMs = (policy: FlowPolicy, forMs: number): number =>
   forMs <= lookbackMs(policy) ? reportEveryMs(policy) : Math.max(reportEveryMs(policy), forMs / HISTORY_SAMPLES);
 
@@ -51,13 +51,13 @@ export type HostFacts = {
   baseline: Baseline;
   change: FlowChange;
   offeredMs: number;
-  /** When its health wait began. */
+  /** When the host's health wait began. */
   changedMs: number;
   /** When this check should have run. */
   dueMs?: number;
   samples: readonly FlowSample[];
   comparisonHosts: readonly ComparisonSamples[];
-  /** A person has overridden this wave's hold. */
+  /** A user has overridden this wave's hold. */
   isWaived: boolean;
   wave?: number;
   policy: FlowPolicy;
@@ -68,13 +68,15 @@ export type Checked = {
   after: Figures | null;
   /** The time of the latest report in `after`. */
   afterMs: number | null;
-  /** The host and the controls should report often. */
+  /** The host and its comparison hosts should report often. */
   isWatched: boolean;
-  /** When its next report is due. */
+  /** When the host's next report is due. */
   nextMs: number;
 };
 
-/** A change that cuts a host's intake does so at once. Later, a lower rate is the time of day. */
+/**
+ * A change that cuts a host's intake does so at once. After this long, a lower rate is attributed to the time of day.
+ */
 const LATE_MS = 900_000;
 
 export function checkHost(facts: HostFacts): Checked {
@@ -148,18 +150,21 @@ function startClocks({ check, changedMs, nowMs, dueMs = nowMs }: HostFacts): Flo
     : check;
 }
 
-/** How long a verdict is awaited. */
+/** How long the check waits for a verdict. */
 const waitMsOf = ({ policy, change }: Pick<HostFacts, "policy" | "change">): number =>
   Math.max(policy.maxWaitMs, Math.min(LONGEST_WAIT_MS, 2 * slowestMs(change)));
 
-/** A host that has gone silent is looked at as rarely as one at rest, so that a silent wave costs no more. */
+/** A silent host is checked as rarely as an idle one, so that a wave of silent hosts adds no load. */
 function nextReportMs(last: FlowSample | undefined, nowMs: number): number {
   const { restEveryMs, staleAfterMs } = FLOW_TIMING;
   if (last === undefined || nowMs - last.atMs > staleAfterMs) return nowMs + restEveryMs;
   return last.atMs + Math.min(restEveryMs, last.windowMs);
 }
 
-/** A window of the old collector may arrive late. A collector that started after the offer and still runs counts whole. */
+/**
+ * Drops samples of the old collector, which may arrive late. Keeps all samples of a collector that started after the
+ * offer and still runs.
+ */
 function samplesAfterChange({ samples, baseline, offeredMs, changedMs }: HostFacts, fromMs: number): FlowSample[] {
   const isNew = (it: FlowSample): boolean =>
     it.atMs > fromMs && it.run !== baseline.run && collectorStartMs(it) >= offeredMs;
@@ -180,7 +185,9 @@ function decideWithoutMetrics(at: Context): FlowCheck {
   return keepWaiting(at, says, policy.maxWaitMs) ?? doubt(at, says);
 }
 
-/** The host is no evidence, but its first sign of a total loss holds the rollout until that is decided. */
+/**
+ * A host without a baseline gives no evidence. But if an exporter gets items and delivers none, the rollout is held.
+ */
 function decideWithoutBaseline(at: Context, samples: readonly FlowSample[]): FlowCheck {
   const why = at.baseline.ms === 0 ? "no metrics before the change" : NO_TRAFFIC;
   const { signals, endMs } = totalsOf(samples);
@@ -189,7 +196,7 @@ function decideWithoutBaseline(at: Context, samples: readonly FlowSample[]): Flo
     for (const [id, { sent, failed, fill }] of signals[signal].exporters) {
       const isStuck = Math.min(fill ?? 0, earlier.signals[signal].exporters.get(id)?.fill ?? 0) > 0;
       const says = `${id} gets ${signal} and delivers none (${why})`;
-      // Only a delivery ends the doubt, not a pause in the traffic.
+      // Only a delivery lifts the hold. A pause in the traffic does not.
       if (sent === 0 && (failed > 0 || isStuck || at.check.says === says)) return doubt(at, says);
     }
   return settle(at.check, "no_evidence", why);
@@ -210,7 +217,7 @@ function decide(at: Context, compared: Comparison, samples: readonly FlowSample[
   const lost = silent.find(({ quietMs }) => nowMs - (check.fromMs ?? nowMs) >= quietMs);
   if (lost !== undefined && check.state !== "backend") return doubt(at, symptom?.says ?? lost.says);
   if (symptom !== undefined) return decideOnSymptom(at, symptom);
-  // With other traffic to show, only a stream that is usually busy is waited for.
+  // If other traffic already shows that data flows, wait only for streams that are usually busy.
   const awaited = silent.find(({ quietMs }) => compared.missing !== null || quietMs <= waitMsOf(at));
   const missing = awaited?.says ?? compared.missing;
   // A host that has passed may go idle.
@@ -245,7 +252,7 @@ function reopen({ check, isWaived, nowMs }: Context, next: FlowCheck, symptom: S
     : waiting;
 }
 
-/** Undefined: it has waited for `waitMs`. */
+/** Returns undefined once the check has waited for `waitMs`, or a user has overridden its hold. */
 function keepWaiting({ check, isWaived, nowMs }: Context, says: string, waitMs: number): FlowCheck | undefined {
   const waitsFromMs = check.waitsFromMs ?? nowMs;
   if (nowMs - waitsFromMs >= waitMs || (isWaived && check.state === "unconfirmed")) return undefined;
@@ -253,7 +260,7 @@ function keepWaiting({ check, isWaived, nowMs }: Context, says: string, waitMs: 
   return { ...check, state: check.state === "passed" ? "suspect" : check.state, says, waitsFromMs, sustainedMs: null };
 }
 
-/** The counters look good, which proves nothing for some exporters. */
+/** The verdict when the counters look good. For some exporters, good counters do not prove delivery. */
 function pass(at: Context, routes: readonly Route[]): FlowCheck {
   const blind = routes.flatMap((it) => it.blind ?? []);
   const state = blind.length === routes.length ? "no_evidence" : "passed";

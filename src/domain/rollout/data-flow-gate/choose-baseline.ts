@@ -10,7 +10,7 @@ export type EarlierCheck = {
 
   /** A rollout of its fleet has succeeded since, or the check was that of a successful catch-up. */
   isSettled: boolean;
-  /** Its rollout allowed a drop. */
+  /** The check's rollout allowed a drop. */
   hadAllowances: boolean;
 };
 
@@ -22,7 +22,7 @@ export const CURRENT_FOR_MS = 3_600_000;
 /** A shorter baseline may have seen only one burst. */
 export const FIRM_BASELINE_MS = 600_000;
 
-/** `fresh`: from the latest reports of the host. */
+/** `fresh` is the baseline computed from the host's latest reports. */
 export function chooseBaseline(
   fresh: Baseline | undefined,
   { earlier, state, unchangedFromMs }: HostPast,
@@ -36,7 +36,7 @@ export function chooseBaseline(
       ? earlier.state === "regressed"
       : baseline.state.config === state.config && baseline.state.version === state.version;
   if (!isBack) return isSettled || (hadAllowances && earlier.state === "passed") ? own : baseline;
-  // Just after a revert, its reports are too few, or still those of the change.
+  // Just after a revert, the host's reports are too few, or still reflect the reverted change.
   const backForMs = nowMs - (unchangedFromMs ?? 0);
   const isFirm =
     own !== undefined &&
@@ -47,7 +47,7 @@ export function chooseBaseline(
   return isOwnRecent && own.signals.some((it) => hasMoved(it, baseline, own.ms)) ? own : baseline;
 }
 
-/** A minute may miss a scrape or a burst. */
+/** Two minutes of samples are needed to conclude that a rate fell, because one minute may miss a scrape or a burst. */
 const ENOUGH_FOR_A_FALL_MS = 120_000;
 
 /** Whether the traffic is no longer that of the `earlier` baseline, such as after an idle period. */

@@ -15,9 +15,9 @@ import { covers, ratio, totalsOf, type Totals } from "./totals.ts";
 import { addedIntakeProbes, growthProbes, stepProbes, meanStepProbes } from "./volume-probes.ts";
 
 export type Comparison = {
-  /** Sustained ones first. */
+  /** Sustained symptoms come first. */
   symptoms: Symptom[];
-  /** What keeps the samples from proving that data flows; null if they do. */
+  /** Why the samples do not yet prove that data flows. Null if they prove it. */
   missing: string | null;
   streams: Stream[];
   /** Routes that carried traffic before the change. */
@@ -57,7 +57,7 @@ export function compare(setting: Setting, samples: readonly FlowSample[]): Compa
   return { ...known, symptoms, missing: awaited.length === 0 ? null : `too few ${names} since the change` };
 }
 
-/** A signal that came rarely is not waited for if another one shows that data flows. */
+/** The check does not wait for a signal with irregular traffic if another signal shows that data flows. */
 const isRegular = ({ activeShare, exporters }: SignalBaseline, { windowMs, maxWaitMs }: FlowPolicy): boolean =>
   activeShare >= 0.5 &&
   exporters.some(({ sentRate }) => (sentRate * Math.min(maxWaitMs, 8 * windowMs)) / 1000 >= 3 * MIN_ITEMS);
@@ -111,14 +111,14 @@ function refusalProbe(before: SignalBaseline, { windowMs, maxDeliveryDrop }: Flo
       harm: (signals) => `refused ${signals}`,
       isConfirmed: true,
       isUnsure: false,
-      // It accepts as much as before, so what it refuses is additional load.
+      // The collector accepts as much as before, so what it refuses is additional load.
       isExcused: perSecond(window.signals[signal].accepted, window.ms) >= before.rate,
       allowance: null,
     }),
   };
 }
 
-/** The memory of a small collector doubles for harmless reasons. */
+/** Smaller growth is ignored, because a small collector's memory can double for harmless reasons. */
 const MIN_MEMORY_GROWTH = 100 * 2 ** 20;
 
 function memoryProbes({ baseline: { memoryBytes: before, signals }, policy, isDated }: Setting): Probe[] {

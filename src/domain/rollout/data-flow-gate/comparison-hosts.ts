@@ -1,4 +1,4 @@
-/** Asks control hosts, which this wave has not changed, whether they show a host's symptom too. */
+/** Checks whether comparison hosts, which this wave has not changed, show an updated host's symptom too. */
 import { FLOW_TIMING, perSecond, type FlowSample } from "../../data-flow/summary.ts";
 import { intakeOf, type Baseline } from "./baseline.ts";
 import { probesOf } from "./compare.ts";
@@ -7,7 +7,10 @@ import { reportEveryMs } from "./flow-policy.ts";
 import { PERIODS, type Probe, type Setting, type Symptom } from "./probe.ts";
 import { covers, sumOf, totalsOf, type Totals } from "./totals.ts";
 
-/** `isChanged`: it has the change already. Such hosts are used when no others are left. `isPeer`: its baseline is older than the change. */
+/**
+ * `isChanged`: the host has the change already. Such hosts are used when no others are left. `isPeer`: its baseline is
+ * older than the change.
+ */
 export type ComparisonSamples = {
   isChanged: boolean;
   isPeer?: boolean;
@@ -17,13 +20,13 @@ export type ComparisonSamples = {
 export const MAX_COMPARISON_HOSTS = 10;
 
 export type Poll = {
-  /** Controls that report and have this kind of traffic. */
+  /** The number of comparison hosts that report metrics and have this kind of traffic. */
   asked: number;
   affected: number;
   unaffected: number;
   /** A host without the change is affected, so the change is not the cause. */
   clearsChange: boolean;
-  /** Items per second that the controls accept beyond their baselines. Only for a drop of the rate. */
+  /** Items per second that the comparison hosts accept above their baselines. 0 unless the symptom is a rate drop. */
   gainedRate: number;
 };
 
@@ -46,12 +49,15 @@ export function pollComparisonHosts(
   };
 }
 
-/** A third is enough, because a fleet may send to several backends and holding is the safe mistake. */
+/**
+ * It is enough that a third of the hosts are affected, because a fleet may send to several backends and holding is the
+ * safe mistake.
+ */
 export const isSymptomShared = ({ affected, unaffected }: Poll): boolean => affected > 0 && affected * 2 >= unaffected;
 
 type Answer = { is: "affected" | "unaffected" | "unknown"; gainedRate: number };
 
-/** Undefined: this control cannot tell, however long we wait. */
+/** Returns undefined if this comparison host cannot give a result, so that it is not waited for. */
 function ask(
   { baseline, samples, isChanged, isPeer }: ComparisonSamples,
   { probe, sinceMs }: Symptom,
@@ -59,14 +65,14 @@ function ask(
   nowMs: number,
 ): Answer | undefined {
   if (nowMs - (samples.at(-1)?.atMs ?? -Infinity) > FLOW_TIMING.staleAfterMs) return undefined;
-  // Hosts of a fleet have similar configurations, so that of the checked host stands for the control's.
+  // Hosts of a fleet have similar configurations, so the checked host's configuration stands in for this one's.
   const own = isPeer === true ? change : withoutChange(change, isChanged ? "after" : "before");
   const alike = probesOf({ baseline, change: own, policy, isDated, isComparison: true }, totalsOf(samples)).filter(
     (it) => it.of === probe.of && it.signal === probe.signal && it.isExtra !== true,
   );
   const same = alike.filter(({ component }) => component === probe.component);
   const probes = same.length > 0 ? same : alike;
-  // What a control delivered before the symptom began says nothing.
+  // Samples from before the symptom began are irrelevant.
   const during = samples.filter(
     ({ atMs, windowMs }) => atMs > sinceMs && atMs - windowMs >= sinceMs - reportEveryMs(policy),
   );
@@ -96,7 +102,7 @@ function stateOf(probe: Probe, samples: readonly FlowSample[]): Answer["is"] {
   const bad = periods.filter((period) => probe.read(period) === "bad");
   const good = periods.filter((period) => probe.read(period) === "good");
 
-  // A control that has just recovered has caught up, while the updated host may still be waiting to retry.
+  // A comparison host that has just recovered has caught up, while the updated host may still be waiting to retry.
   const hadErrors =
     probe.of === "delivery" &&
     bad.filter((it) => probe.diagnose(it, [it]).allowance === null).length >= 2 &&

@@ -12,7 +12,7 @@ import { acceptedBy, covers, exportedBy, ratio, totalsOf, type ExporterTotals, t
 /** Load above this multiple of the baseline's explains a growing queue, refusals and more memory. */
 export const SURGE = 1.25;
 
-/** A fault that comes and goes is looked for over this many windows. */
+/** The number of windows over which an intermittent fault is detected. */
 const LONG_WINDOWS = 6;
 
 export function deliveryProbes(route: Route, setting: Setting): Probe[] {
@@ -87,11 +87,13 @@ const probeOf = (route: Route, setting: Setting): Probe => ({
 
 type Measured = ExporterTotals & {
   accepted: number;
-  /** The fewest items that it may send, and by how many a sampler may miss that by chance. */
+  /**
+   * `needed`: the fewest items that the exporter may send. `chance`: how far a sampler may randomly fall short of that.
+   */
   needed: number;
   chance: number;
   isFailing: boolean;
-  /** It fails only if the items that the log may have left out were rejected too. */
+  /** The exporter is failing only if the items that the collector's log may have omitted were rejected too. */
   mayFail: boolean;
   isBackedUp: boolean;
   isRemoved: boolean;
@@ -102,7 +104,7 @@ function leastShare(route: Route, sent: number, policy: FlowPolicy): number {
   const usual = (1 - allowanceFor(policy, "delivery", route.of.signal, namesOf(route))) * (1 - policy.maxDeliveryDrop);
   const forecast = forecastOf(route, policy);
   if (forecast === undefined) return usual;
-  // No margin covers a total loss.
+  // The forecast's margin does not apply to a total loss.
   return Math.min(usual, Math.max(0, 1 + forecast.items - (sent === 0 ? 0 : forecast.margin)));
 }
 
@@ -190,7 +192,7 @@ function diagnose(route: Route, window: Totals, periods: readonly Totals[], sett
   const to = of.exporters.length > 1 || (before === null && of.isNew !== true) ? ` to ${name ?? ""}` : "";
   // What a filter or sampler lets through varies with the time of day.
   const mayBeTime = isDated && !isRemoved && route.share < 0.9;
-  // An exporter that had copies of each item, and still gets one, has lost nothing for certain.
+  // An exporter that used to send each item several times, and still sends it once, may have lost only duplicates.
   const mayBeCopies = route.share > 1 && sent >= accepted * (1 - policy.maxDeliveryDrop);
   const component = namesOf(route)[0] ?? "";
   return {

@@ -22,7 +22,7 @@ export const newSignals = ({ signals }: Baseline, after: Totals): SignalBaseline
     };
   });
 
-/** Fewer items may all be sampled out. */
+/** With fewer items than this, a sampler may legitimately drop them all. */
 const MANY_ITEMS = 200;
 
 /** Finds items that vanish without an error. A filter that the change has left alone may drop all of a host's items. */

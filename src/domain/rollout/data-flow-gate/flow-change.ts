@@ -6,30 +6,36 @@ import { isLocalExporter } from "./totals.ts";
 
 type Stored<T> = Omit<T, "connection" | "selection" | "steps" | "signal">;
 
-/** A component of either configuration. `before` null: it is new. `after` null: it is removed. A renamed one has both. */
+/**
+ * A component of either configuration. `before` is null for a new component, and `after` for a removed one. A renamed
+ * component has both.
+ */
 export type Pair<T> = {
   signal: Signal;
   before: Stored<T> | null;
   after: Stored<T> | null;
-  /** Its source, destination or credentials differ, or its counters mean something else now. */
+  /** The change alters the component's source, destination or credentials, or the meaning of its counters. */
   isChanged: boolean;
-  /** A filter or sampler before this exporter differs. */
+  /** The change edits a filter or sampler that precedes this exporter. */
   selectsOtherwise?: boolean;
-  /** Any of its settings differ, or anything in its pipelines. */
+  /** The change edits any setting of the component, or anything in its pipelines. */
   isTouched?: boolean;
 };
 export type FlowChange = {
   inputs: Pair<Input>[];
   outputs: Pair<Output>[];
   turnsMetricsOff: boolean;
-  /** Both configurations are known and the version stays, so the pairs show all that changes. */
+  /** Both configurations are known and the version is unchanged, so the pairs describe the entire change. */
   isComplete?: boolean;
 };
 
-/** A component that is not listed, such as one of the host's own files, is checked by its counters alone. */
+/** An unlisted component, such as one from the host's local configuration files, is checked by its counters alone. */
 export const UNKNOWN_CHANGE: FlowChange = { inputs: [], outputs: [], turnsMetricsOff: false };
 
-/** `before` undefined: Myriarch did not send the earlier configuration, so only the timing of the new one is known. */
+/**
+ * `before` is undefined if Myriarch did not send the earlier configuration. Then only the timing of the new one is
+ * known.
+ */
 export function changeBetween(before: Topology | undefined, after: Topology, keepsVersion: boolean): FlowChange {
   const { inputs, outputs } = before ?? after;
   return {
@@ -77,11 +83,11 @@ type AnyPair = Pair<Input> | Pair<Output>;
 export const pairOf = <P extends AnyPair>(pairs: readonly P[], signal: Signal, id: string): P | undefined =>
   pairs.find((it) => it.signal === signal && it.before?.id === id);
 
-/** The new components that may do the work of a removed one. */
+/** The components that the change adds for a signal. They may replace a removed one. */
 export const addedTo = <P extends AnyPair>(pairs: readonly P[], signal: Signal): NonNullable<P["after"]>[] =>
   pairs.flatMap((it) => (it.signal === signal && it.before === null && it.after !== null ? [it.after] : []));
 
-/** The exporters that do this one's work after the change. */
+/** The exporters that take over from the given exporter after the change. */
 export function successorsOf(
   { outputs }: FlowChange,
   { signal, before, after }: Pair<Output>,
@@ -90,7 +96,10 @@ export function successorsOf(
   return addedTo(outputs, signal).filter(({ id }) => isLocalExporter(before?.id ?? "") || !isLocalExporter(id));
 }
 
-/** The receivers that do this one's work. A changed one may be split, and a removed one replaced or merged into another. */
+/**
+ * The receivers that take over from the given receiver. A changed one may be split, and a removed one replaced or
+ * merged into another.
+ */
 export function replacementsOf({ inputs }: FlowChange, { signal, after, isChanged }: Pair<Input>): string[] {
   const added = isChanged ? addedTo(inputs, signal).map(({ id }) => id) : [];
   if (after !== null) return [after.id, ...added.filter((id) => typeOf(id) === typeOf(after.id))];
@@ -104,7 +113,7 @@ export const exportersFedBy = ({ outputs }: FlowChange, signal: Signal, id: stri
     it.signal === signal && before?.inputs.includes(id) === true && !isLocalExporter(before.id) ? before.id : [],
   );
 
-/** The same configuration on both sides, as a control host has it. */
+/** A change with the same configuration before and after, as on a comparison host. */
 export function withoutChange({ inputs, outputs }: FlowChange, side: "before" | "after"): FlowChange {
   const same = <T>(pairs: readonly Pair<T>[]): Pair<T>[] =>
     pairs.flatMap(({ signal, [side]: it }) => (it === null ? [] : { signal, before: it, after: it, isChanged: false }));

@@ -6,9 +6,9 @@ import type { Allowance } from "./flow-policy.ts";
 import type { ForecastCounts } from "./forecasts.ts";
 
 /**
- * `suspect`: it had passed and now shows a symptom. `backend`: control hosts show the symptom too. `unfinished`: the
- * attempt or the rollout ended before the verdict. `unconfirmed`: evidence has vanished, but too little points to the
- * change to revert it.
+ * `suspect`: the host had passed and now shows a symptom. `backend`: comparison hosts show the symptom too.
+ * `unfinished`: the attempt or the rollout ended before the verdict. `unconfirmed`: evidence has vanished, but too
+ * little points to the change to revert it.
  */
 export const FLOW_STATES = [
   "checking",
@@ -30,29 +30,32 @@ export const isSettled = (state: FlowState): boolean => state === "passed" || st
 export type FlowCheck = {
   state: FlowState;
   says: string;
-  /** Samples count from then. Null until the health wait starts. */
+  /** Only samples after this time count. Null until the health wait starts. */
   fromMs: number | null;
-  /** Since when a verdict is awaited. Null with a verdict, and during an outage. */
+  /** When the check began to wait for a verdict. Null once it has one, and during an outage. */
   waitsFromMs: number | null;
-  /** Since when a sustained symptom waits for the answer of the control hosts. */
+  /** When a sustained symptom began to wait for results from the comparison hosts. */
   sustainedMs: number | null;
-  /** What accepting its regression or its doubt would allow. */
+  /** The allowances that a user grants by accepting this check's `regressed` or `unconfirmed` result. */
   allowances: Allowance[];
-  /** A doubt about the volume lasts at least until then, because one burst can hide it for a whole window. */
+  /**
+   * After a volume change, the check stays `unconfirmed` at least until this time, because one burst can hide the
+   * change for a whole window.
+   */
   lastsUntilMs?: number;
-  /** Of a regression: see `Diagnosis`. */
+  /** Set only for a regression. See `Diagnosis.harm`. */
   harm?: string;
   /** The exporter's own error. It is kept apart from `says`, which reaches notifications. */
   error?: string | undefined;
-  /** The keys of the streams whose data it has delivered since the change, under their names before and after it. */
+  /** The keys of the streams that the host has delivered since the change. A renamed stream has both of its keys. */
   delivered?: string[];
   /** The keys of the streams that have had traffic since the change. */
   heard?: string[];
-  /** The host has run the change for a while without a doubt, so volumes are no longer compared. */
+  /** The host has run the change for a while without symptoms, so volumes are no longer compared. */
   isLate?: boolean;
-  /** Its latest figures for the rollout's forecasts. */
+  /** The host's latest measurements for the rollout's forecasts. */
   forecasts?: ForecastCounts[];
-  /** Of a catch-up: what users accepted in the rollouts that the host missed. */
+  /** Set only in a catch-up: what users accepted in the rollouts that the host missed. */
   accepted?: Accepted;
 };
 
@@ -60,7 +63,7 @@ export const NO_TRAFFIC = "no traffic before the change";
 export const METRICS_OFF = "the change turned the collector's own metrics off";
 export const BLIND_CHANGE = "a changed exporter cannot be checked";
 
-/** The check as it starts with the offer. `latest` explains a missing baseline. */
+/** The initial state of a check, created with the offer. `latest` explains a missing baseline. */
 export function startCheck(
   baseline: Baseline | undefined,
   latest: LatestFlow | undefined,
@@ -93,7 +96,10 @@ export const settle = (check: FlowCheck, state: FlowState, says: string): FlowCh
 export const findingOf = ({ says, error }: Pick<FlowCheck, "says" | "error">): string =>
   error === undefined ? says : `${says}; ${error}`;
 
-/** The check when it stops running. A doubt that arose too late to keep the wave open leaves the host passed. */
+/**
+ * The final state of a check that stops running. A host that became `suspect` too late to keep its wave open counts as
+ * passed.
+ */
 export function endCheck(check: FlowCheck, hasWaveEnded: boolean): FlowCheck {
   if (check.state === "suspect" && hasWaveEnded) return settle(check, "passed", "");
   return isUndecided(check.state) || check.state === "backend" ? settle(check, "unfinished", check.says) : check;

@@ -10,28 +10,31 @@ import {
   type Declaration,
 } from "../../gitops/kinds/data-flow.ts";
 
-/** Of what an exporter sends per accepted item. */
+/** The relative change in what an exporter sends per accepted item: -0.38 is 38% less. */
 export type Effect = { items: number; bytes?: number };
 export type Forecast = Effect & {
-  /** Its ID after the change, or before it if it is removed. */
+  /** The exporter's ID after the change. A removed exporter has its old ID. */
   exporter: string;
   signal: Signal;
   margin: number;
-  /** The first wave that has measured it. Absent until a later wave starts. */
+  /** The first wave that has measured this forecast. Absent until a later wave starts. */
   canaryWave?: number;
 };
 
-/** An intended change: a larger tolerance for one comparison. Memory has no signal, and any allowance turns it off. */
+/**
+ * An intended change: a larger tolerance for one comparison. An allowance for memory has no signal, and turns the
+ * memory check off.
+ */
 export type Allowance = {
   /** `delivery` and `growth` concern exporters; `rate` and `surge`, receivers. `forecast`: an exporter may miss its forecast. */
   of: "delivery" | "growth" | "rate" | "surge" | "forecast" | "memory";
   signal: Signal | null;
-  /** Absent: all of the signal's. */
+  /** If absent, the allowance applies to all components of the signal. */
   component?: string;
-  /** For `growth` and `surge`, the rise. */
+  /** The allowed drop, as a fraction. For `growth` and `surge`, the allowed rise. */
   drop: number;
 };
-/** An accepted drop still fails a host that delivers nothing, unless that was the drop. */
+/** The allowance for an accepted partial drop. It is below 1, so that a host that delivers nothing still fails. */
 export const ALMOST_ALL = 0.99;
 
 export type FlowPolicy = {
@@ -44,11 +47,14 @@ export type FlowPolicy = {
   maxStep?: number;
   maxGrowth?: number;
   onNoEvidence: "hold" | "continue";
-  /** They become allowances when the rollout starts, unless an earlier one has used them. */
+  /**
+   * The entries of `dataFlow.expected`. They become allowances when the rollout starts, unless an earlier rollout has
+   * used them.
+   */
   declared?: readonly Declaration[];
   /** The `configurationKey` of the rollout's snapshot. Absent unless the fleet has a forecast. */
   configuration?: string;
-  /** The declared forecasts that count. Absent until the first wave starts. */
+  /** The declared forecasts that apply to this rollout. Absent until the first wave starts. */
   forecasts?: readonly Forecast[];
   /** Declared in the policy, or accepted by `resume`. */
   allowances: readonly Allowance[];
@@ -117,7 +123,7 @@ export function removableShare(policy: FlowPolicy, signal: Signal, id: string): 
 export const isRetired = (policy: FlowPolicy, signal: Signal, exporters: readonly string[]): boolean =>
   exporters.length > 0 && exporters.every((id) => removableShare(policy, signal, id) >= 1);
 
-/** One for each comparison. */
+/** Keeps only the largest allowance for each kind, signal and component. */
 export const largest = (allowances: readonly Allowance[]): Allowance[] => [
   ...new Map(
     allowances.toSorted((a, b) => a.drop - b.drop).map((it) => [[it.of, it.signal, it.component].join(" "), it]),

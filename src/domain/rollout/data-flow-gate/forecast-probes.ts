@@ -10,7 +10,7 @@ import { acceptedBy, covers, exportedBy, ratio, totalsOf, type Totals } from "./
 
 type Unit = "items" | "bytes";
 
-/** Undefined: the baseline has no such figure, or nothing was accepted. */
+/** Returns undefined if the baseline has no volume in this unit, or if nothing was accepted. */
 function countOf(route: Route, unit: Unit, totals: Totals, { baseline }: Setting): Counted | undefined {
   const { of, before, ids, sources, feeds } = route;
   const spread = before?.volume?.[unit];
@@ -27,7 +27,7 @@ function countOf(route: Route, unit: Unit, totals: Totals, { baseline }: Setting
   return usual > 0 ? { sent: unit === "items" ? sent : bytes, usual } : undefined;
 }
 
-/** One for each forecast for which `samples` have enough traffic. */
+/** Returns the measured counts for each forecast that has enough traffic in `samples`. */
 export function countForecasts(
   routes: readonly Route[],
   samples: readonly FlowSample[],
@@ -77,7 +77,7 @@ export function forecastProbes(route: Route, setting: Setting): Probe[] {
   return (["items", "bytes"] as const).flatMap((unit) => marginProbe(route, forecast, unit, setting));
 }
 
-/** A sample's sizes say less about those of live traffic than its counts do. */
+/** The margin for bytes is this many times wider, because a telemetry sample predicts sizes less well than counts. */
 const BYTE_MARGINS = 2;
 /** More errors or queue growth than this distort the result. The delivery probes deal with them. */
 const TROUBLE = 0.02;

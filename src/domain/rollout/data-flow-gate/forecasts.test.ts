@@ -91,7 +91,7 @@ const SMALLER = { items: "0%", bytes: "-50%" };
 test.each<[string, object, Case, FlowState]>([
   ["as forecast", LESS, { passes: 0.64 }, "passed"],
   ["at the low end of the margin", LESS, { passes: 0.52 }, "passed"],
-  ["at its high end", LESS, { passes: 0.72 }, "passed"],
+  ["at the high end of the margin", LESS, { passes: 0.72 }, "passed"],
   ["a loss beyond the margin", LESS, { passes: 0.47 }, "regressed"],
   ["a loss beyond a narrow margin", { ...LESS, margin: "1%" }, { passes: 0.57 }, "regressed"],
   ["the same loss in too few items to tell", { ...LESS, margin: "1%" }, { passes: 0.57, rate: 0.7 }, "passed"],
@@ -116,8 +116,8 @@ test.each<[string, object, Case, FlowState]>([
   ["a later host that the filter leaves alone", LESS, { passes: 1, wave: 1 }, "passed"],
   ["a later host that loses too much", LESS, { passes: 0.4, wave: 1 }, "regressed"],
   ["a later host that grows too much", { items: "+100%" }, { passes: 2.4, wave: 1 }, "unconfirmed"],
-  ["a host whose configuration stays", LESS, { passes: 1, change: UNCHANGED }, "passed"],
-  ["a loss on such a host", LESS, { passes: 0.62, change: UNCHANGED }, "regressed"],
+  ["a host whose configuration is unchanged", LESS, { passes: 1, change: UNCHANGED }, "passed"],
+  ["a loss on a host whose configuration is unchanged", LESS, { passes: 0.62, change: UNCHANGED }, "regressed"],
   ["a forecast for another configuration", { ...LESS, configuration: OTHER }, { passes: 0.62 }, "regressed"],
 ])("the gate with a forecast: %s", (_name, forecast, given, state) => {
   expect(run(forecast, given).state).toBe(state);
@@ -133,11 +133,14 @@ test.each([
   [0.2, 1, "forecast −38%, this host −80%"],
   [1, 0, "forecast −38%, canary 0%"],
   [2, 0, "forecast −38%, canary +100%"],
-])("a stop at %s in wave %s has both figures, and resume can accept it", (passes, wave, figures) => {
-  const { says, allowances } = run(LESS, { passes, wave });
-  expect(says).toContain(figures);
-  expect(run(LESS, { passes, wave, allowances }).state).toBe("passed");
-});
+])(
+  "a stop at a delivered share of %s in wave %s shows the forecast and the measurement, and resume can accept it",
+  (passes, wave, figures) => {
+    const { says, allowances } = run(LESS, { passes, wave });
+    expect(says).toContain(figures);
+    expect(run(LESS, { passes, wave, allowances }).state).toBe("passed");
+  },
+);
 
 test("a result has measured figures only, from the first wave that has any", () => {
   const [forecast = expect.fail()] = policyOf([entry({ ...LESS, bytes: "-52%" })]).forecasts ?? [];
@@ -211,6 +214,6 @@ test.each([
   expect(dataFlow.safeParse({ expected: [it] }).success).toBe(false);
 });
 
-test("a released entry keeps its key", () => {
+test("a declaration without a forecast has the same key as in earlier releases", () => {
   expect(keyOfDeclaration({ exporter: "otlp", drop: "40%" })).toBe('["otlp",null,null,"40%",null,null,null]');
 });

@@ -32,7 +32,10 @@ export function declaredForecasts(policy: FlowPolicy, fleet: string, used: reado
 type Stream = Pick<Forecast, "exporter" | "signal">;
 export const isSameStream = (a: Stream, b: Stream): boolean => a.exporter === b.exporter && a.signal === b.signal;
 
-/** For a host that catches up. It may have missed other changes too, so it is not held to the forecast. */
+/**
+ * Turns a forecast into allowances for a host that catches up. That host may have missed other changes too, so it need
+ * not match the forecast.
+ */
 export function allowancesOf({ exporter: component, signal, items, bytes = items, margin }: Forecast): Allowance[] {
   const [drop, growth] = [items <= -1 ? 1 : Math.min(ALMOST_ALL, margin - items), Math.max(items, bytes)];
   return [
@@ -46,7 +49,7 @@ export type WaveCounts = ForecastCounts & { wave: number; hosts: number };
 export type ForecastResult = Stream & {
   forecast: Effect;
   margin: number;
-  /** Null until a host has measured it. */
+  /** Null until a host has measured this forecast. */
   canary: (Effect & { wave: number; hosts: number }) | null;
 };
 
@@ -73,7 +76,7 @@ export function withCanary(forecast: Forecast, counts: readonly WaveCounts[]): F
   return canary === null ? forecast : { ...forecast, canaryWave: canary.wave };
 }
 
-/** Only a total loss reads −100%. */
+/** Formats a change as a percentage. Only a total loss is shown as −100%. */
 export function changeText(change: number): string {
   const percent = change > -1 ? Math.max(-99, Math.round(change * 100)) : -100;
   return percent === 0 ? "0%" : `${percent < 0 ? "−" : "+"}${Math.abs(percent)}%`;
@@ -81,7 +84,7 @@ export function changeText(change: number): string {
 
 export const marginText = (margin: number): string => `±${Number((margin * 100).toFixed(3))} points`;
 
-/** The lines of the results that wave `k` has measured. */
+/** One line of text for each forecast that wave `k` has measured. */
 export const describeCanary = (results: readonly ForecastResult[], k: number): string[] =>
   results.flatMap((it) => (it.canary?.wave === k ? describeForecast(it) : []));
 

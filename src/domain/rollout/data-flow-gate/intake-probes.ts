@@ -9,12 +9,15 @@ import { allowanceFor, ALMOST_ALL, isRetired, type FlowPolicy } from "./flow-pol
 import { LONGEST_WAIT_MS, PERIODS, type Probe, type Reading, type Setting } from "./probe.ts";
 import { acceptedBy, covers, ratio, sumOf, totalsOf, type Totals } from "./totals.ts";
 
-/** The receivers `ids` do the work that `before` did. Null: all receivers of the signal are compared as one. */
+/**
+ * The receivers `ids` take over from the receiver `before`. If `ids` is null, all receivers of the signal are compared
+ * as one.
+ */
 export type Source = {
   of: SignalBaseline;
   before: ReceiverBaseline;
   ids: string[] | null;
-  /** What the receivers `ids` accepted already for other senders, per second. */
+  /** Items per second that the receivers `ids` already accepted from other senders before the change. */
   otherRate: number;
   isChanged: boolean;
   /** The scrape intervals before and after the change; 0 if it does not scrape. */
@@ -24,7 +27,10 @@ export type Source = {
   slowdown?: number;
 };
 
-/** `after`: everything since the change. The output of a connector starts anew with the collector, so it has no source. */
+/**
+ * `after` has the totals since the change. A signal that only connectors feed has no source, because their output
+ * restarts with the collector.
+ */
 export function sourcesOf(of: SignalBaseline, after: Totals, { change, policy }: Setting): Source[] {
   const { signal, receivers } = of;
   const allowed = allowanceFor(policy, "rate", signal);
@@ -54,9 +60,9 @@ export function sourcesOf(of: SignalBaseline, after: Totals, { change, policy }:
 const slowdownOf = (pair: Pair<Input> | undefined): number =>
   Math.max(1, ...(pair?.after?.jobsMs ?? []).map((ms, at) => ratio(ms, pair?.before?.jobsMs?.[at] ?? ms)));
 
-/** Many senders export once a minute, so a rate means nothing over less. */
+/** Many senders export once a minute, so a rate over a shorter window is meaningless. */
 const RATE_WINDOW_MS = 90_000;
-/** Makes a period cover a whole interval although `covers` accepts a shorter one. */
+/** Lengthens a period so that it spans a whole scrape interval, although `covers` accepts 90% of it. */
 const WHOLE_INTERVAL = 1.08;
 export const rateWindowMs = ({ windowMs }: FlowPolicy, everyMs = 0): number =>
   Math.max(RATE_WINDOW_MS, windowMs, PERIODS * everyMs * WHOLE_INTERVAL);
@@ -64,7 +70,7 @@ export const rateWindowMs = ({ windowMs }: FlowPolicy, everyMs = 0): number =>
 /** The lowest normal rate after the change. A scraper is expected to keep the size of a scrape, not its rate. */
 function expectedRate({ before: { rate, minRate, perBusyMinute }, wasEveryMs, everyMs, slowdown = 1 }: Source): number {
   if (everyMs === 0) return minRate;
-  // Most scrapers whose default is not known here have this one.
+  // If the interval is unknown, assume 10 seconds, the default of most such scrapers.
   const beforeMs = wasEveryMs || 10_000;
   const perScrape =
     beforeMs >= 60_000

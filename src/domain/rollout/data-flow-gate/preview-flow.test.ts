@@ -34,8 +34,12 @@ const BASELINE = baselineOf(
 test.each([
   ["removes an idle receiver", configOf(["otlp"], ["otlp"]), []],
   ["removes a busy receiver", configOf(["otlp/old"], ["otlp"]), ["removes receiver otlp,"]],
-  ["renames it", configOf(["otlp/new"], ["otlp"], { receivers: { "otlp/new": { port: 1 } } }), []],
-  ["moves it", configOf(["otlp"], ["otlp"], { receivers: { otlp: { port: 3 } } }), ["changes receiver otlp,"]],
+  ["renames a busy receiver", configOf(["otlp/new"], ["otlp"], { receivers: { "otlp/new": { port: 1 } } }), []],
+  [
+    "moves a busy receiver to another port",
+    configOf(["otlp"], ["otlp"], { receivers: { otlp: { port: 3 } } }),
+    ["changes receiver otlp,"],
+  ],
   ["adds a blind exporter", configOf(["otlp"], ["otlp", "prometheus"]), ["no evidence: prometheus"]],
   ["switches to a blind exporter", configOf(["otlp"], ["prometheus"]), ["removes exporter otlp,", "holds"]],
   ["turns metrics off", configOf(["otlp"], ["otlp"], {}, { metrics: { level: "none" } }), ["holds"]],
@@ -58,7 +62,7 @@ test.each([
   expect(declarationWarnings(policy, "a", unused, [change])).toEqual(warnings.map((it) => mentioning(it)));
 });
 
-test("delays add up along connectors, and a cycle ends", () => {
+test("delays add up along connectors, and a cycle of connectors does not loop forever", () => {
   const { inputs, outputs } = topologyOf({
     receivers: {
       prometheus: { config: { global: { scrape_interval: "15s" }, scrape_configs: [{}, { scrape_interval: "2m" }] } },

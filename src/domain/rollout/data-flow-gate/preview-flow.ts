@@ -1,4 +1,4 @@
-/** What `plan` says about the data flow gate: where it is blind, and which traffic a change would cut off. */
+/** The data flow warnings of `plan`: what the gate cannot check, and which traffic a change would cut off. */
 import { hadTraffic, type Baseline, type SignalBaseline } from "./baseline.ts";
 import { decideOnRemovals, untestedOf, type Traffic } from "./carriers.ts";
 import { pairOf, type FlowChange } from "./flow-change.ts";
@@ -7,10 +7,10 @@ import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { removalOf, routesOf } from "./routes.ts";
 import { totalsOf } from "./totals.ts";
 
-/** `hosts` of the `checked` targets have each warning. */
+/** `checked` is the number of targets examined, and `hosts` is how many of them have the warning. */
 export type FlowPreview = { checked: number; warnings: { message: string; hosts: number }[] };
 
-/** `baseline` undefined: the host reports no metrics. `isGated`: the policy has `dataFlow`. */
+/** `baseline` is undefined if the host reports no metrics. `isGated`: the policy has `dataFlow`. */
 export function flowWarnings(baseline: Baseline | undefined, change: FlowChange, isGated: boolean): string[] {
   return [
     ...(baseline?.signals ?? []).flatMap((it) => removalsOf(it, change)),
@@ -18,7 +18,7 @@ export function flowWarnings(baseline: Baseline | undefined, change: FlowChange,
   ];
 }
 
-/** What concerns the whole rollout: a removal that will wait, and streams that no host can test. */
+/** Warnings for the whole rollout: removals that will need confirmation, and streams that no host can test. */
 export function trafficWarnings({ streams, unchanged }: Traffic, policy: FlowPolicy): string[] {
   const verdict = decideOnRemovals(streams, policy);
   const idle = streams.filter(({ hosts }) => hosts === 0);
@@ -28,7 +28,10 @@ export function trafficWarnings({ streams, unchanged }: Traffic, policy: FlowPol
   ];
 }
 
-/** Entries of `expected` that will not do what their author thinks. `unused`: those that no rollout has used up. */
+/**
+ * Warns about entries of `dataFlow.expected` that will have no effect. `unused` has the entries that no rollout has
+ * used yet.
+ */
 export function declarationWarnings(
   { declared = [] }: FlowPolicy,
   fleet: string,
@@ -52,7 +55,10 @@ export function declarationWarnings(
   });
 }
 
-/** A forecast that does not count is mentioned only if the revision changes its stream. `policy.forecasts` do count. */
+/**
+ * `policy.forecasts` has the forecasts that apply. A stale or used forecast gets a warning only if the revision changes
+ * its stream.
+ */
 export function forecastWarnings(policy: FlowPolicy, fleet: string, changes: readonly FlowChange[]): string[] {
   const outputs = changes.flatMap((it) => it.outputs);
   const warnings = (policy.declared ?? []).flatMap(({ exporter, signal, fleet: only, forecast }) => {

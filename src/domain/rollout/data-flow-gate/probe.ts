@@ -13,17 +13,23 @@ export type Diagnosis = {
   harm: (signals: string) => string;
   /** Nothing arrives or is delivered any more. */
   isTotal?: boolean;
-  /** The change asks for this loss in so many words. It holds the rollout until a user confirms it. */
+  /**
+   * The change explicitly causes this loss, for example by removing a component. The loss holds the rollout until a
+   * user confirms it.
+   */
   isOrdered?: boolean;
   /** The exporter's own error. */
   error?: string | undefined;
   /** Another counter shows where the data went, so a buffer in the pipeline cannot be the reason. */
   isConfirmed: boolean;
-  /** Something other than the change may explain it, such as more load. It then never fails a host. */
+  /** Something other than the change, such as more load, may explain the symptom. Such a symptom never fails a host. */
   isExcused: boolean;
-  /** It is bad, but too little points to the change. It then holds the rollout, and reverts nothing. */
+  /**
+   * There is too little evidence that the change caused the symptom. Such a symptom holds the rollout, and reverts
+   * nothing.
+   */
   isUnsure: boolean;
-  /** What accepting it would allow; null for errors, which are never intended. */
+  /** The allowance that a user grants by accepting the symptom. Null for errors, which are never intended. */
   allowance: Allowance | null;
 };
 export type Probe = {
@@ -32,41 +38,41 @@ export type Probe = {
   /** The ID of the receiver or exporter in the baseline; null for other probes and for new exporters. */
   component: string | null;
   wasFailing: boolean;
-  /** The change gives its exporter another destination or other credentials. */
+  /** The change gives the probed exporter another destination or other credentials. */
   isRedirected?: boolean;
   /** The shortest time for which a reading must be bad. */
   windowMs: number;
-  /** Samples from this time after each start of the collector are left out. */
+  /** Samples are ignored for this long after each start of the collector. */
   warmUpMs?: number;
-  /** It finds a fault that another probe may miss, but never shows that data flows. */
+  /** This probe finds a fault that another probe may miss, but never shows that data flows. */
   isExtra?: boolean;
-  /** It finds a change in volume that may be intended, so it never reverts a host. */
+  /** This probe finds a change in volume that may be intended, so it never reverts a host. */
   isHoldOnly?: boolean;
   /** Data waits in the queue on purpose, so a short period without a delivery is normal. */
   isQueueBatched?: boolean;
   /** Reads a short period, however few items it has. */
   read(period: Totals): Reading;
-  /** Reads a whole window, allowing for chance. */
+  /** Reads a whole window, allowing for random variation. */
   conclude(window: Totals): Reading;
   diagnose(window: Totals, periods: readonly Totals[]): Diagnosis;
 };
-/** `sinceMs`: it has certainly been bad since then. */
+/** `sinceMs`: the symptom began no later than this. */
 export type Symptom = Diagnosis & { probe: Probe; isSustained: boolean; sinceMs: number };
 
-/** What all probes of a host are made from. */
+/** The inputs from which all probes of a host are built. */
 export type Setting = {
   baseline: Baseline;
   change: FlowChange;
   policy: FlowPolicy;
   /** The baseline is too old to compare volumes with, because traffic varies with the time of day. */
   isDated: boolean;
-  /** A control host is asked about components that the change has left alone there. */
+  /** True for a comparison host, whose components are probed although the change has not edited them there. */
   isComparison?: boolean;
   /** The number of the host's wave. */
   wave?: number;
 };
 
-/** Slower components are not waited for. */
+/** The check does not wait for components that need longer than this to show traffic. */
 export const LONGEST_WAIT_MS = 1_800_000;
 export const PERIODS = 3;
 /** Sparse traffic is read over longer windows. */
@@ -86,7 +92,8 @@ export function runProbe(probe: Probe, all: readonly FlowSample[]): Symptom | "g
     const [first, last] = [periods[0], periods.at(-1)];
     if (first === undefined || last === undefined) break;
     const isComplete = periods.length === PERIODS && covers(first.ms, periodMs);
-    // At rest, one report is longer than the window, and the two before it would hide a new problem.
+    // At the idle report interval, one report is longer than the window, and the two before it would hide a new
+    // problem.
     const isLastBad = covers(last.ms, probe.windowMs) && probe.conclude(last) === "bad";
     const reading = isLastBad ? "bad" : probe.conclude(window);
     if (reading === "good") return doubt ?? "good";
@@ -113,7 +120,10 @@ export type Finding = { says: string; allowance: Allowance };
 type Parts = Pick<Probe, "of" | "signal" | "component" | "windowMs" | "read"> &
   Partial<Pick<Probe, "conclude" | "warmUpMs">>;
 
-/** One normal period ends the doubt, so that uneven traffic does not keep a host waiting. */
+/**
+ * Builds a probe that can only hold the rollout. One normal period excuses its symptom, so that uneven traffic does not
+ * keep a host waiting.
+ */
 export const holdOnly = (parts: Parts, describe: (window: Totals) => Finding): Probe => ({
   conclude: parts.read,
   ...parts,

@@ -1,4 +1,4 @@
-/** Which exporters do the work of each earlier one, and what may be expected of them. */
+/** Maps each exporter of the baseline to its successors after the change, with what they are expected to deliver. */
 import { whyBlind } from "../../data-flow/components.ts";
 import type { Signal } from "../../data-flow/summary.ts";
 import type { Output } from "../../data-flow/topology.ts";
@@ -8,49 +8,59 @@ import { allowanceFor, type FlowPolicy, type Forecast } from "./flow-policy.ts";
 import type { Spread } from "./spread.ts";
 import { acceptedBy, isLocalExporter, sumOf, type Totals } from "./totals.ts";
 
-/** The exporters `ids` do the work that `before` did. `before` is null for a new exporter. */
+/** The exporters `ids` take over from the exporter `before`. `before` is null for a new exporter. */
 export type Route = {
   of: SignalBaseline;
   before: ExporterBaseline | null;
   ids: string[];
-  /** The receivers whose items it must deliver; null: all. */
+  /** The receivers whose items the route must deliver. Null means all receivers. */
   inputs: string[] | null;
-  /** The receivers that fed it before the change, and those that feed it now; null: all. */
+  /** `sources` fed the route before the change, and `feeds` feed it now. Null means all receivers. */
   sources: readonly string[] | null;
   feeds: readonly string[] | null;
-  /** The share of those items that it delivered before. 0: only errors and the queue are checked. */
+  /**
+   * The share of the items from `inputs` that the route delivered before. If 0, only errors and the queue are checked.
+   */
   share: number;
-  /** What is gone, if the route cannot work any more. */
+  /** The kind of component whose removal ends this route, if any. */
   removed: "exporter" | "connector" | null;
-  /** The configuration shows the removal, or that a pipeline or receiver no longer leads to it. */
+  /** The new configuration removes the route, or a pipeline or receiver that led to it. */
   isCut: boolean;
-  /** The change may affect what it sends. */
+  /** The change may affect what the route sends. */
   isTouched: boolean;
-  /** The two configurations show that it does. */
+  /** The two configurations differ in the route's exporter or its pipelines. */
   isEdited?: boolean;
-  /** A connector makes some of its data, before or after the change. */
+  /** A connector produces some of the route's data, before or after the change. */
   isDerived: boolean;
-  /** How long data may be on its way, and how much of that time in the exporter's queue. */
+  /**
+   * `delayMs`: how long data may take through the pipeline. `flushMs`: the part of that spent in the exporter's queue.
+   */
   delayMs: number;
   flushMs: number;
   warmUpMs: number;
-  /** Why its counters prove no delivery, and whether the change may have broken what they do not show. */
+  /**
+   * Why the exporter's counters cannot prove delivery, or null if they can. With `isChanged`, the change may have
+   * broken delivery unnoticed.
+   */
   blind: string | null;
   isChanged: boolean;
   selectsOtherwise?: boolean;
 };
 
-/** Shorter delays disappear within a period. */
+/** Shorter delays are ignored, because they do not show in a period's totals. */
 const NOTABLE_DELAY_MS = 1_000;
 /** SDKs export metrics once a minute by default. */
 const PUSH_EVERY_MS = 60_000;
 const WARM_UP_SLACK_MS = 15_000;
 
-/** `after`: everything since the change. An exporter that is gone is compared with the new ones, so it may be renamed. */
+/**
+ * `after` has the totals since the change. A missing exporter is compared with the new ones, because it may have been
+ * renamed.
+ */
 export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange): Route[] {
   const listed = [...after.signals[of.signal].exporters.keys()];
   const added = listed.filter((id) => !of.ignored.includes(id) && !of.exporters.some((it) => it.id === id));
-  // A collector lists a queue from its start, so a missing queue is no matter of missing traffic.
+  // A collector lists a queue from its start, so a lack of traffic cannot explain a missing queue.
   const listsQueues = Object.values(after.signals).some((it) =>
     [...it.exporters.values()].some(({ fill }) => fill !== null),
   );
@@ -79,7 +89,7 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
       return {
         ...plain(ids),
         ...expected,
-        // Removing the second way to an exporter repairs doubled data.
+        // Removing a second path to an exporter drops only duplicates, so expect at most one copy of each item.
         share: isCut ? Math.min(1, share) : share,
         sources: pair.before.inputs,
         feeds: [...new Set(successorsOf(change, pair).flatMap(({ inputs }) => inputs))],
@@ -104,7 +114,10 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
 /** The IDs by which a policy may name the route's exporter. */
 export const namesOf = ({ before, ids }: Route): string[] => (before === null ? ids : [before.id, ...ids]);
 
-/** A forecast counts only where the host's configuration changes. Exporters that replace a removed one do its work. */
+/**
+ * A forecast counts only where the host's configuration changes. An exporter that replaces a removed one is looked up
+ * by its new ID.
+ */
 export function forecastOf({ of, before, ids, isEdited }: Route, { forecasts }: FlowPolicy): Forecast | undefined {
   if (isEdited !== true || before === null || ids.length > 1) return undefined;
   return forecasts?.find(({ signal, exporter }) => signal === of.signal && exporter === (ids[0] ?? before.id));

@@ -1,4 +1,7 @@
-/** Receivers and exporters that carried traffic before a change, and none since. This needs no even rate. */
+/**
+ * Finds receivers and exporters that carried traffic before a change, and none since. This also works for uneven
+ * traffic.
+ */
 import { streamKey } from "../../data-flow/streams.ts";
 import type { Signal } from "../../data-flow/summary.ts";
 import type { Baseline } from "./baseline.ts";
@@ -13,15 +16,18 @@ export type Stream = {
   signal: Signal;
   says: string;
   hasTraffic: boolean;
-  /** Silence for this long is not a pause in the traffic. */
+  /** Silence that lasts this long counts as a loss, and no longer as a pause in the traffic. */
   quietMs: number;
 };
 
 const MINUTE_MS = 60_000;
-/** The accepted chance that a pause is mistaken for a loss. */
+/** The accepted probability that a pause is mistaken for a loss. */
 const FALSE_ALARM = 0.001;
 
-/** From the share of minutes with traffic. One more minute without any allows for a short baseline. */
+/**
+ * The longest normal pause, estimated from the share of minutes with traffic. One idle minute is added, because the
+ * baseline may be short.
+ */
 function longestPauseMs(activeShare: number, baseline: Baseline): number {
   const minutes = Math.max(1, baseline.ms / MINUTE_MS);
   return (MINUTE_MS * Math.log(FALSE_ALARM)) / Math.log(1 - (activeShare * minutes) / (minutes + 1));
@@ -43,7 +49,7 @@ export function inputStream(
   };
 }
 
-/** `inputs`: the streams of the host's receivers. Empty for an exporter that need not deliver anything. */
+/** `inputs`: the streams of the host's receivers. Returns no stream for an exporter that need not deliver anything. */
 export function outputStreams(
   route: Route,
   inputs: readonly Stream[],

@@ -4,7 +4,7 @@ import { ratio, sumOf } from "./totals.ts";
 
 export type Spread = { mean: number; deviation: number };
 
-/** Of the ratio `part` to `whole`. Periods count by their `whole`. */
+/** The mean and standard deviation of `part / whole`, with each period weighted by its `whole`. */
 export function spreadOf(periods: readonly { part: number; whole: number }[]): Spread {
   const busy = periods.filter(({ whole }) => whole > 0);
   const total = sumOf(busy, (it) => it.whole);
@@ -18,13 +18,13 @@ export function spreadOf(periods: readonly { part: number; whole: number }[]): S
 
 type Period = { count: number; ms: number };
 
-/** Traffic that varies more than this is not even. */
+/** Traffic is steady if its standard deviation is at most this fraction of its mean. */
 const EVEN = 0.08;
 const [FEWEST_PERIODS, MOST_PERIODS] = [3, 5];
 
 /**
- * The rate per second of the latest periods, if it was even. Earlier periods, such as those before a sender started, do not
- * count. The deviation is at least that of chance, because a few periods may agree by luck.
+ * The rate per second of the latest periods, if it was steady. Earlier periods, such as those before a sender started,
+ * do not count. The deviation is at least that of random arrivals, because a few periods may agree by luck.
  */
 export function steadyRate(periods: readonly Period[]): Spread | undefined {
   const least = Math.max(2, Math.min(FEWEST_PERIODS, periods.length));
@@ -38,7 +38,7 @@ export function steadyRate(periods: readonly Period[]): Spread | undefined {
   return even && { ...even, deviation: Math.max(even.deviation, perSecond(Math.sqrt(even.mean * 60), 60_000)) };
 }
 
-/** With the period `at` and the next one as one. */
+/** Merges the period at index `at` with the next one. */
 function joined(periods: readonly Period[], at: number): Period[] {
   const two = periods.slice(at, at + 2);
   return periods.toSpliced(at, 2, { count: sumOf(two, (it) => it.count), ms: sumOf(two, (it) => it.ms) });

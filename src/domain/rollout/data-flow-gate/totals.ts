@@ -73,11 +73,11 @@ export const sumOf = <T>(items: readonly T[], value: (item: T) => number): numbe
 
 export const ratio = (part: number, whole: number): number => (whole > 0 ? part / whole : 0);
 
-/** `ids` null: all receivers. */
+/** The items accepted by the receivers `ids`, or by all receivers if `ids` is null. */
 export const acceptedBy = ({ accepted, receivers }: SignalTotals, ids: readonly string[] | null): number =>
   ids === null ? accepted : sumOf(ids, (id) => receivers.get(id) ?? 0);
 
-/** The exporters `ids` as if they were one. */
+/** The combined totals of the exporters `ids`. */
 export function exportedBy({ exporters }: SignalTotals, ids: readonly string[]): ExporterTotals {
   const found = ids.flatMap((id) => exporters.get(id) ?? []);
   const fills = found.flatMap(({ fill }) => fill ?? []);
@@ -90,7 +90,7 @@ export function exportedBy({ exporters }: SignalTotals, ids: readonly string[]):
   };
 }
 
-/** Reports come a little early or late. */
+/** 90% is enough, because reports come a little early or late. */
 export const covers = (coveredMs: number, wantedMs: number): boolean => coveredMs >= wantedMs * 0.9;
 
 /** The newest `most` periods of at least `periodMs`, oldest first. The oldest is shorter if the samples run out. */

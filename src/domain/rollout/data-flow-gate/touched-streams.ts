@@ -8,23 +8,29 @@ import { removalOf } from "./routes.ts";
 import { isLocalExporter } from "./totals.ts";
 
 export type TouchedStream = {
-  /** With the component's ID before the change, as unchanged hosts report it. */
+  /** The key uses the component's ID from before the change, as unchanged hosts report it. */
   key: string;
   side: "in" | "out";
   signal: Signal;
   id: string;
-  /** Its traffic arises on the host, and cannot move to another one. */
+  /** The stream's traffic originates on the host, and cannot move to another one. */
   isBound: boolean;
   /** What the change removes. `exporters`: those that a removed receiver fed. */
   removal?: { what: "receiver" | "exporter" | "connector"; drop: number; exporters: string[] };
 };
 
-/** Any allowance lets a connector go, and one this small hides no loss of the exporter's other data. */
+/**
+ * The allowance for a removed connector. Any value above 0 permits the removal, and this one is too small to hide a
+ * loss of the exporter's other data.
+ */
 const CONNECTOR_ONLY = 0.01;
 
 const MAX_STREAMS = 400;
 
-/** Of all the changes of a rollout's hosts. A removal counts even if other hosts keep the stream. */
+/**
+ * The streams that the change touches on any of a rollout's hosts. A removal counts even if other hosts keep the
+ * stream.
+ */
 export function streamsOf(changes: readonly FlowChange[]): TouchedStream[] {
   const all = changes.flatMap(touchedStreams).toSorted((a, b) => (a.removal?.drop ?? 0) - (b.removal?.drop ?? 0));
   return [...new Map(all.map((it) => [it.key, it])).values()].slice(0, MAX_STREAMS);
@@ -62,10 +68,13 @@ function ofOutput(pair: Pair<Output>, change: FlowChange): TouchedStream {
   return { ...stream, removal: { what, drop, exporters: [] } };
 }
 
-/** Whether anything of it is left to test. */
+/** Whether any of the stream's traffic remains after the change, and so needs a test. */
 export const remains = ({ removal }: TouchedStream): boolean => removal === undefined || removal.drop < 1;
 
-/** What confirming the stream's removal would allow. Undefined if it stays, or the policy allows its removal. */
+/**
+ * The allowance that a user grants by confirming the stream's removal. Undefined if the stream stays, or the policy
+ * allows its removal.
+ */
 export function unconfirmedRemoval(stream: TouchedStream, policy: FlowPolicy): Allowance | undefined {
   const { side, signal, id, removal } = stream;
   if (removal === undefined || isRetired(policy, signal, removal.exporters)) return undefined;
@@ -77,7 +86,7 @@ export function unconfirmedRemoval(stream: TouchedStream, policy: FlowPolicy): A
 
 /**
  * The keys of the streams that these samples of a changed host show to work. A renamed one has both of its keys.
- * `emptied`: the keys of those that work without a delivery.
+ * `emptied`: the keys of streams that are forecast to get nothing, and so work without a delivery.
  */
 export function deliveredStreams(
   change: FlowChange,

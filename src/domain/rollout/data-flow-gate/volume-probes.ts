@@ -23,7 +23,7 @@ import { acceptedBy, covers, exportedBy, ratio, sumOf, type ExporterTotals, type
 /** Whole minutes, because many senders export once a minute. */
 const STEP_WINDOW_MS = 120_000;
 
-/** The level of a receiver, and the least and the most that a period shows of it, per second. */
+/** A receiver's normal rate per second. `rangeOf` gives the lowest and highest rate that a period's count can mean. */
 type Level = Spread & { windowMs: number; rangeOf: (count: number, ms: number) => [least: number, most: number] };
 
 /** A scraper is compared by the size of a scrape. A period may have one scrape more or less than its length suggests. */
@@ -47,7 +47,7 @@ function levelOf({ before, wasEveryMs, everyMs, slowdown = 1 }: Source, { policy
   return (
     level && {
       ...level,
-      // The size of a scrape does not vary by chance.
+      // The size of a scrape does not vary randomly.
       deviation: 0,
       windowMs: rateWindowMs(policy, everyMs),
       rangeOf: (count, ms) => [rateWith(count, Math.ceil(ms / everyMs)), rateWith(count, Math.floor(ms / everyMs))],
@@ -55,7 +55,7 @@ function levelOf({ before, wasEveryMs, everyMs, slowdown = 1 }: Source, { policy
   );
 }
 
-/** Even traffic that falls or rises at a receiver that the change has edited. */
+/** Detects a fall or rise in steady traffic at a receiver that the change has edited. */
 export function stepProbes(source: Source, setting: Setting): Probe[] {
   const {
     of: { signal },
@@ -104,7 +104,10 @@ export function stepProbes(source: Source, setting: Setting): Probe[] {
 /** How many standard errors the mean of uneven traffic must fall by. */
 const SURE_FALL = 2.5;
 
-/** An edited receiver whose mean over several minutes falls by more than its variation explains. The traffic may be uneven. */
+/**
+ * Detects that an edited receiver's mean rate over several minutes fell by more than its normal variation. This also
+ * works for uneven traffic.
+ */
 export function meanStepProbes(source: Source, { policy, isDated, isComparison = false }: Setting): Probe[] {
   const { of, before, ids, isChanged, otherRate, everyMs } = source;
   if (before.overall === undefined || ids === null || everyMs > 0 || isDated || !(isChanged || isComparison)) return [];
@@ -129,7 +132,10 @@ export function meanStepProbes(source: Source, { policy, isDated, isComparison =
   ];
 }
 
-/** A new receiver that adds much to a signal, such as by reading a file that another one reads too. */
+/**
+ * Detects a new receiver that adds much volume to a signal, for example by reading a file that another receiver reads
+ * too.
+ */
 export function addedIntakeProbes(of: SignalBaseline, sources: readonly Source[], setting: Setting): Probe[] {
   const { change, policy, isDated } = setting;
   const { signal } = of;
@@ -141,7 +147,7 @@ export function addedIntakeProbes(of: SignalBaseline, sources: readonly Source[]
     const windowMs = Math.max(STEP_WINDOW_MS, rateWindowMs(policy, everyMs));
     const limit = (1 + maxGrowthOf(policy)) * (1 + allowanceFor(policy, "surge", signal, [id])) - 1;
     const ownOf = (totals: Totals): number => acceptedBy(totals.signals[signal], [id]);
-    // The other receivers at the same time are the better measure of uneven traffic.
+    // With uneven traffic, the other receivers in the same period are a better reference than the baseline.
     const shareOf = (totals: Totals): number =>
       ratio(ownOf(totals), totals.signals[signal].accepted - ownOf(totals) || (of.rate * totals.ms) / 1000);
     const read = (totals: Totals): Reading =>
@@ -160,7 +166,7 @@ export function addedIntakeProbes(of: SignalBaseline, sources: readonly Source[]
 
 const exportedOn = ({ of, ids }: Route, totals: Totals): ExporterTotals => exportedBy(totals.signals[of.signal], ids);
 
-/** Exporters that send more items or bytes for each accepted item. */
+/** Detects exporters that send more items or bytes for each accepted item. */
 export function growthProbes(all: readonly Route[], setting: Setting): Probe[] {
   const { policy, isDated } = setting;
   const routes = isDated ? [] : all.filter(({ before }) => before?.volume !== undefined && !before.wasFailing);

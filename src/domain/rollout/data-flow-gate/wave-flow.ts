@@ -17,7 +17,7 @@ export type Doubts = {
   /** The message of the first host that saw an outage. */
   outage: string | null;
   unconfirmed: number;
-  /** The first of those. */
+  /** The first of the unconfirmed hosts. */
   example: { hostName: string; says: string } | null;
   suspect: number;
   /** Regressed hosts whose revert has not ended. */
@@ -42,13 +42,13 @@ export type GateFacts = {
   updated: number;
   passed: number;
   /**
-   * Hosts whose verdict was open when the wave could first have ended, or only waits for the control hosts. Other late
-   * doubts would keep a large wave forever.
+   * The number of hosts that had no verdict when the wave could first have ended, or that wait only for the comparison
+   * hosts. Hosts that become suspect later do not count, or a large wave would never end.
    */
   undecided: number;
   /** The most frequent reason for no evidence. */
   whyNoEvidence: string | null;
-  /** What the change touches and other hosts carry, if no changed host has delivered any of it. */
+  /** The touched streams that unchanged hosts carry. Set only if no changed host has delivered any touched stream. */
   untested?: readonly string[];
 };
 
@@ -73,20 +73,20 @@ export const mayFlowAgain = (reason: string): boolean =>
 
 /** Rates are sums over `hosts`; `queueFill` and `memoryBytes` are the highest of any host. */
 export type GroupFlow = { hosts: number; before: Figures; after: Figures } & Measured;
-/** The time of the latest report in `after`; of a group, the oldest such time. Absent in rows of 0.2.0. */
+/** The time of the latest report in `after`. For a group, the oldest such time. Absent in rows written by 0.2.0. */
 type Measured = { measuredAt?: string };
 export type WaveFlow = {
   /** Hosts that were offered the change, by the state of their check. */
   counts: Record<FlowState, number>;
   /** Null until a host has figures from before and after. */
   updated: GroupFlow | null;
-  /** The control hosts. */
+  /** The comparison hosts. */
   others: GroupFlow | null;
   /** The most important finding of a host; empty if there is none. */
   finding: string;
   /** The error of that host's exporter. Notifications leave it out. */
   error?: string;
-  /** What the change touches and no changed host has delivered. Only the latest wave has it. */
+  /** The touched streams that no changed host has delivered. Set only on the latest wave. */
   untested?: string[];
 };
 
@@ -136,7 +136,7 @@ export function describeCheck({ state, says, before, after, ...measured }: Shown
   return detail === "" ? VERDICTS[state] : `${VERDICTS[state]} (${detail})`;
 }
 
-/** `nowMs` undefined: the text is kept, so it gets a time instead of an age. */
+/** Omit `nowMs` for text that is stored, so that it shows a timestamp instead of an age. */
 function describeGroup({ before, after, measuredAt }: Omit<GroupFlow, "hosts">, nowMs?: number): string {
   const change = (text: (figures: Figures) => string): string => `${text(before)} → ${text(after)}`;
   const signals = SIGNALS.filter((signal) => [before, after].some((it) => it[signal].accepted + it[signal].sent > 0));

@@ -16,7 +16,7 @@ test.each<[string, unknown, unknown, unknown, boolean]>([
   ["a stopped order stays", { l: ["a", "b"] }, { l: ["b", "a"] }, { l: ["b", "a"], c: 1 }, true],
   ["a stopped order is undone", { l: ["a", "b"] }, { l: ["b", "a"] }, { l: ["a", "b"], c: 1 }, false],
   ["a number becomes a string", { a: 1 }, { a: 2 }, { a: "2" }, false],
-])("a stopped change when %s", (_name, before, stopped, later, isKept) => {
+])("decides whether a later configuration keeps a stopped change when %s", (_name, before, stopped, later, isKept) => {
   expect(keepsAll(changesBetween(of(before), of(stopped)), of(later))).toBe(isKept);
 });
 

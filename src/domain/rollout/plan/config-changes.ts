@@ -2,7 +2,7 @@
 
 /** Digests of the values by path. Values themselves are never kept. */
 export type Settings = ReadonlyMap<string, string>;
-/** `was` and `is` null: the setting is absent. */
+/** `was` or `is` is null if the setting is absent before or after the change. */
 export type SettingChange = { path: string; was: string | null; is: string | null };
 
 /** List items count by value, so that adding another item does not look like a fix. Their order has a path of its own. */
@@ -38,11 +38,17 @@ export const keptOf = (changes: readonly SettingChange[], now: Settings): Settin
 export const keepsAll = (changes: readonly SettingChange[], now: Settings): boolean =>
   changes.length > 0 && keptOf(changes, now).length === changes.length;
 
-/** For another host than the one that was compared, whose values may differ: no changed setting has its old value again. */
+/**
+ * Whether no changed setting has its old value again. Used for hosts other than the compared one, whose new values may
+ * differ.
+ */
 export const restoresNone = (changes: readonly SettingChange[], now: Settings): boolean =>
   changes.length > 0 && changes.every(({ path, was }) => (now.get(path) ?? null) !== was);
 
-/** The sum of the hashes of its lines. Pairs of texts that differ in the same lines have the same difference of sums. */
+/**
+ * The sum of the hashes of a text's lines. Pairs of texts that differ in the same lines have the same difference of
+ * sums.
+ */
 export function lineSum(bytes: Uint8Array): number {
   let [sum, line] = [0, 0];
   for (const byte of bytes) {

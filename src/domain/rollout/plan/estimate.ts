@@ -1,7 +1,7 @@
 /**
- * When the waves of a plan would start and end under today's windows: what preview and `myrctl plan` show. An estimate:
- * each host takes its health wait and five minutes (the figure of `finishInWindow` before there are measurements),
- * approvals come at once, nothing fails, nobody is offline.
+ * Estimates when the waves of a plan would start and end under the current maintenance windows, for the preview and
+ * `myrctl plan`. It assumes that each host takes its health wait plus five minutes, that approvals are immediate, and
+ * that no host fails or is offline.
  */
 import { expectedHostMs, NOTHING_MEASURED } from "./estimate-host.ts";
 import type { FrozenPolicy } from "../policy.ts";
@@ -30,7 +30,7 @@ export function estimateWaves(
       if (lastMs === null) break;
       const batch = Math.min(left, cap);
       left -= batch;
-      // The last of a batch starts when the spacing has let all of it through; the next batch when slots are free.
+      // Hosts of a batch start `spacingMs` apart. The next batch starts when the last of them has finished.
       lastMs += (batch - 1) * policy.spacingMs + hostMs;
       at = lastMs;
     }
@@ -39,7 +39,7 @@ export function estimateWaves(
   });
 }
 
-/** Finds the next time inside a window. The last result is cached, because every batch asks. */
+/** Finds the next time inside a window. The last result is cached, because it is needed for every batch. */
 function createWindows(policy: WindowRules): { open: (ms: number) => number | null } {
   let known: { fromMs: number; gate: WindowVerdict } | undefined;
   const gateAt = (ms: number): WindowVerdict => {

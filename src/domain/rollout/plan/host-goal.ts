@@ -1,23 +1,23 @@
-/** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
+/** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all use this decision. */
 import { compareVersions, isSemver } from "../../updater/version.ts";
 import { losesRollbackTarget, describeObstacle, rollbackTargetFor, type Downgrades } from "../rollback-target.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
-/** What became of the fleet's desired state. */
+/** How far the fleet's desired state has been rolled out. */
 export type Stage =
-  /** Its rollout succeeded, none was needed, or it is a revert. */
+  /** The change's rollout succeeded, the change needed none, or the change is a revert. */
   | "good"
   | "rolling_out"
-  /** It is planned once an older rollout has ended, or a first host can prove it. */
+  /** The change waits for an older rollout to end, or for a first host to roll out to. */
   | "queued"
-  /** Its rollout was aborted or has failed. */
+  /** The change's rollout was aborted or has failed. */
   | "stopped"
   | "rolled_back"
   /** A dropped version choice would need a downgrade that the fleet does not allow. */
   | "choice_dropped";
 export type FleetGoal = {
   stage: Stage;
-  /** The last known good state of a host; null: there is none. */
+  /** The last known good state of a host, or null if there is none. */
   baseline: (uid: string) => WantedState | null;
   /** Some host has run the baseline's configuration. */
   hasBaselineRun: () => boolean;
@@ -27,13 +27,13 @@ export type FleetGoal = {
 export type KnownGood = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
 export type HostGoal = { state: WantedState; by: "rollout" | "catch_up" | "first_config" | "rollback" };
 
-/** Null: the host stays as it is. */
+/** Returns null if the host should not be changed. */
 export function goalOfHost(fleet: FleetGoal, host: PlanHost): HostGoal | null {
   const owed = owedBy(fleet, host);
   if (owed !== null) {
     const state = returnOf(owed, host);
     if (state !== null) return { state, by: "rollback" };
-    // Only a newer change can help a host that cannot return.
+    // Only a newer change can help a host that cannot be rolled back.
     if (fleet.stage !== "good" && fleet.stage !== "rolling_out") return null;
   } else if (fleet.stage === "good") {
     const before = beforeCatchUp(host);
@@ -47,7 +47,10 @@ export function goalOfHost(fleet: FleetGoal, host: PlanHost): HostGoal | null {
   return state && { state, by: isRollingOut ? "rollout" : "catch_up" };
 }
 
-/** The parts that a rollback has yet to return. Null: none, or they have become the good state since. */
+/**
+ * The parts that a rollback still has to restore on this host. Null if there are none, or if what the host runs has
+ * since become the last known good state.
+ */
 export function owedBy(
   { baseline }: Pick<KnownGood, "baseline">,
   { uid, is, origin }: Pick<PlanHost, "uid" | "is" | "origin">,
@@ -64,13 +67,18 @@ export function owedBy(
 const blamesConfig = (failure: OwedReturn["failure"]): boolean =>
   failure === "configuration" || failure === "rollback_failed";
 
-/** A state that has stopped the collector is not offered again until a user asks. A timeout or a download says nothing about it. */
+/**
+ * A state that has stopped the collector is not offered again until a user asks. A timeout or a failed download does
+ * not count against the state.
+ */
 function failuresOf({ failures, failure }: OwedReturn): number {
   if (blamesConfig(failure)) return Number.POSITIVE_INFINITY;
   return failure === "health" ? failures + 1 : failures;
 }
 
-/** What catch-up can return after the rollback has ended: both parts, and after a failure the configuration alone. */
+/**
+ * What catch-up restores after the rollback has ended: both parts at first, and only the configuration after a failure.
+ */
 function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
   const { version: good, config, isOpen, wasRefused } = owed;
   const failures = failuresOf(owed);
@@ -80,7 +88,7 @@ function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
   return version === null && config === null ? null : { version, config };
 }
 
-/** Null: nothing keeps the host from returning. */
+/** Explains why a host has not been rolled back. Returns null if nothing prevents it. */
 export function whyNotReturned(
   owed: OwedReturn,
   host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
@@ -115,7 +123,7 @@ function beforeCatchUp(host: PlanHost): HostGoal | null {
   return losesRollbackTarget(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
 }
 
-/** As after a rollback, a version that failed does not keep the configuration from returning. */
+/** If reverting the version failed, the configuration is still reverted, as after a rollback. */
 function afterFailedRevert(host: PlanHost): HostGoal | null {
   const { toVersion = null, toConfig = null } = targetOf(host, host.want) ?? {};
   if (toVersion === null || toConfig === null || blamesConfig(host.failure)) return null;
@@ -151,7 +159,10 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
   };
 }
 
-/** What the unchanged hosts run. Null: only a stopped configuration is known. */
+/**
+ * The first configuration for a new host, normally the one that unchanged hosts run. Null if the only candidate is a
+ * stopped configuration.
+ */
 function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
   if (stage === "good") return host.want.config;
   // A rollout that was planned without hosts changes no configuration, although Git's may be a new one.
@@ -170,7 +181,9 @@ export function rollbackTargetOf({ baseline, hasBaselineRun }: KnownGood, host: 
   };
 }
 
-/** A rollback has something to undo on this host. A part that has become the good state since does not count. */
+/**
+ * Whether a rollback has something to undo on this host. A part that has become the good state since does not count.
+ */
 export function runsUnfinished(baseline: KnownGood, host: PlanHost): boolean {
   const isUnfinished = (part: keyof WantedState): boolean =>
     host.origin?.brought.includes(host.is[part] ?? "") === true &&
@@ -179,8 +192,8 @@ export function runsUnfinished(baseline: KnownGood, host: PlanHost): boolean {
 }
 
 /**
- * By default an updater goes back only to the version that it ran just before. So a host that was older than the last known
- * good version returns to its own, and catch-up updates it from there.
+ * By default, an updater downgrades only to the version that the host ran just before. So a host that was older than
+ * the last known good version is rolled back to its own previous version, and catch-up updates it from there.
  */
 function backVersionOf(good: string | null, { is, origin = null, stepDown }: PlanHost): string | null {
   const runsChange = origin?.wasChanged === true && origin.brought.includes(is.version);

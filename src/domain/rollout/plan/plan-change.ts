@@ -31,9 +31,9 @@ export type Change = {
   leftOut: LeftOut[];
   /** Some hosts would be targets if they had not left. */
   hasLostTargets: boolean;
-  /** It returns to the last known good state from a change that did not succeed. */
+  /** The change returns to the last known good state from a change that did not succeed. */
   isRevert: boolean;
-  /** It starts with these. */
+  /** The holds that the rollout starts with. */
   holds: Holds;
   stops: Stop[];
   config: FleetGoal["config"];
@@ -64,7 +64,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   const promotion = follows === null || isRevert ? null : firstHold(follows.fleet, follows.at);
   const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
     some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
-  // A revert skips the gates, so it takes only the changed hosts. Others that differ catch up.
+  // A revert skips the gates, so it takes only the changed hosts. Catch-up handles other hosts that differ.
   const changed = targetsOf(
     hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host) || runsReverted(host))),
   );
@@ -73,7 +73,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
     changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined) ||
     (lacksWitness(input) && hosts.some((host) => wantsUnproven(input, host, "config")));
   const config = isStopped ? "stopped" : changesConfig ? "changed" : "unchanged";
-  // A new host that first gets another configuration joins afterwards.
+  // A new host whose first configuration is not the desired one joins the rollout later.
   const fleet: FleetGoal = { ...baseline, stage: "rolling_out", config };
   const isDue = (host: PlanHost): boolean =>
     isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
@@ -95,15 +95,15 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
 }
 
 /**
- * A host that has left joins if it returns. It stays a target if a rollback has something to undo on it, or if no target is
- * left otherwise: a change without targets would count as good.
+ * Drops hosts that have left, which rejoin if they reconnect. Keeps such a host if a rollback has something to undo on
+ * it, or if no other target is left, because a change without targets would count as good.
  */
 function liveTargets(targets: PlanTarget[], hosts: readonly PlanHost[]): PlanTarget[] {
   const present = new Set(withoutDeparted(targets, hosts));
   return present.size === 0 ? targets : targets.filter((target) => present.has(target) || target.wasChanged === true);
 }
 
-/** Hosts that cannot get the desired state, or all of it, whatever becomes of its rollout. */
+/** Hosts that cannot get all of the desired state, whatever the outcome of the rollout. */
 export const leftOutOf = ({ hosts, allowDowngrade }: PlanInput): LeftOut[] =>
   hosts.flatMap((host) => ((host.supersededBy ?? null) === null ? (whyLeftOut(allowDowngrade, host) ?? []) : []));
 
@@ -115,10 +115,12 @@ function whyLeftOut(allowDowngrade: boolean, host: PlanHost): LeftOut | undefine
 
 const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
 
-/** It got the reverted state elsewhere, so it was no target of that rollout. */
+/**
+ * Whether the host runs the state that is being reverted. It may have got it without being a target of that rollout.
+ */
 const runsReverted = (host: PlanHost): boolean => host.before !== null && targetOf(host, host.before) === undefined;
 
-/** A host that has returned keeps its early place in the order, but a rollback has nothing to undo on it. */
+/** Clears `wasChanged` for hosts that are already rolled back. They keep their early place in the order. */
 function unmarkReturned(baseline: KnownGood, hosts: readonly PlanHost[], targets: PlanTarget[]): PlanTarget[] {
   const isBack = (host: PlanHost): boolean =>
     wasChanged(host) &&
@@ -132,7 +134,10 @@ function unmarkReturned(baseline: KnownGood, hosts: readonly PlanHost[], targets
   });
 }
 
-/** A host that cannot get the desired version, such as one installed with the change, does not delay the others' return. */
+/**
+ * Whether every host's desired state is its rollback target. A host that cannot get the desired version, such as one
+ * that was installed with the change, does not prevent the revert for the others.
+ */
 function wantsRollbackTargets({ allowDowngrade }: PlanInput, baseline: KnownGood, hosts: readonly PlanHost[]): boolean {
   const hasChanged = hosts.some(wasChanged);
   const keepsVersion = (host: PlanHost): boolean =>
@@ -159,10 +164,10 @@ function changeTargetOf(
   const target = targetOf(host, want);
   if (needsAllowDowngrade(whyLeftOut(allowDowngrade, host)?.code)) return undefined;
   if (target !== undefined) return withRollbackTarget(baseline, host, target);
-  // After a restore, a host may run what no known rollout brought.
+  // After a restore, a host may run a state that came from no known rollout.
   const isBrought = host.origin?.brought.some((part) => part === host.is.version || part === host.is.config) === true;
   if (!wasChanged(host) || !isBrought) return undefined;
-  // It has the change already. As a target it is watched, and a rollback returns it.
+  // The host has the change already. It becomes a target so that it is watched, and so that a rollback includes it.
   const back = rollbackTargetOf(baseline, host);
   const is = { version: back.version ?? "", config: back.config, hasConfig: true };
   const carried = targetOf({ ...host, is }, want);

@@ -38,7 +38,7 @@ describe("a version choice is a change, like a commit", () => {
     const state = { changeKey: "k7", plannedKey: "k7", seenCommit: "c1", seenChoice: "7" };
     expect(planFleet(input({ choice: "7", state }))).toMatchObject({ changeKey: "k7", action: { do: "nothing" } });
   });
-  test("the same version with another reason changes nothing, unless the change is held", () => {
+  test("the same version with another reason changes nothing, unless the change is blocked", () => {
     const state = { changeKey: "k7", plannedKey: "k7", seenCommit: "c1", seenChoice: "7" };
     const hosts = [host("a", { before: wants("0.163.0") })];
     for (const ended of ["succeeded", "running"])
@@ -50,7 +50,7 @@ describe("a version choice is a change, like a commit", () => {
         changeKey: "key(c1,choice 8)",
         action: { do: "create", targets: [{ host: "a" }] },
       });
-    // nobody changed their mind: the same choice, and a choice that ended
+    // Neither the same choice nor the end of a choice unblocks the change.
     const held = { wantedKey: "k7", state: "aborted" };
     expect(planFleet(input({ choice: "7", state, hosts, newest: held })).changeKey).toBe("k7");
     expect(planFleet(input({ choice: null, state, hosts, newest: held })).changeKey).toBe("k7");
@@ -80,7 +80,7 @@ describe("a choice that Git dropped", () => {
     expect(planFleet(drop({ hosts: [up, drifted] })).catchUp).toMatchObject([
       { host: "drifted", toVersion: null, toConfig: "bb" },
     ]);
-    // and again, after it was written
+    // The next plan, made from the stored result, gives the same answer.
     const held = { n: null, wantedKey: plan.changeKey };
     const again = planFleet(
       drop({ state: { ...state, changeKey: plan.changeKey, seenCommit: "c2", seenChoice: null, held } }),
@@ -101,7 +101,7 @@ describe("a choice that Git dropped", () => {
     });
     expect(planFleet(drop({ allowDowngrade: true }))).toMatchObject({ hold: null, action: { do: "create" } });
   });
-  test("ends its rollout first", () => {
+  test("supersedes the choice's rollout before it blocks the fleet", () => {
     const active = { n: 3, wantedKey: "k7", ending: null, onNewChange: "supersede" } as const;
     expect(planFleet(drop({ active }))).toMatchObject({
       action: { do: "supersede", n: 3 },

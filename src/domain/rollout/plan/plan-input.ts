@@ -17,32 +17,35 @@ export type NewestRollout = {
   wantedKey: string;
   state: string;
   config?: FleetGoal["config"];
-  /** It moves hosts in from other fleets. */
+  /** The rollout moves hosts in from other fleets. */
   hasNewcomers?: boolean;
-  /** It was aborted or rolled back, and none of its targets is in the fleet anymore. */
+  /** The rollout was aborted or rolled back, and none of its targets is in the fleet anymore. */
   isDeserted?: boolean;
-  /** False: its configuration is the first that the fleet's hosts get. */
+  /** False if the rollout's configuration is the first that the fleet's hosts get. */
   replacesConfig?: boolean;
 };
 export type FleetState = {
   changeKey: string | null;
   plannedKey: string | null;
   seenCommit: string | null;
-  /** The change during which a person aborted the catch-up. */
+  /** The change during which an operator aborted the catch-up. */
   catchUpAbortedKey?: string | null;
-  /** The version choice that was compared last. */
+  /** The version choice that the last plan saw. */
   seenChoice?: string | null;
-  /** `n` null: no rollout ended badly, a version choice was dropped. */
+  /** Set while the fleet is blocked. `n` is the rollout that blocked it, or null if a dropped version choice did. */
   held?: { n: number | null; wantedKey: string } | null;
 };
-/** A bake that was interrupted. `of` null: one that the last rollout had taken over itself. `hosts` have its configuration. */
+/**
+ * A bake that was interrupted. `of` is the change that was baking, or null if the last rollout had itself inherited the
+ * bake. `hosts` have that change's configuration.
+ */
 export type Bake = { until: string; of: RolloutChange | null; hosts: ReadonlySet<string> };
 export type PlanInput = ProofFacts & {
   fleet: string;
   commit: string;
-  /** The id of the active version choice. Null: the version comes from Git. */
+  /** The id of the active version choice. Null if the version comes from Git. */
   choice?: string | null;
-  /** Git dropped the choice, and nothing was planned since: why. */
+  /** Why a commit dropped the version choice. Set only if nothing has been planned since. */
   dropped?: string | null;
   allowDowngrade: boolean;
   state: FleetState;
@@ -55,12 +58,12 @@ export type PlanInput = ProofFacts & {
   /** Stops that have not been lifted, oldest first. */
   stops?: readonly Stop[];
   bakes?: readonly Bake[];
-  /** A person's pause of the rollout that a new change replaces. */
+  /** An operator's pause of the rollout that a new change replaces. */
   pause?: HoldEntry | null;
   settingsOf?: ReadSettings;
-  /** All its hosts come from other fleets with this commit. */
+  /** This commit moves all of the fleet's hosts in from other fleets. */
   isRenamed?: boolean;
-  /** A rollout that has to end first: one under its former name, or the rollback of its hosts by another fleet. */
+  /** A rollout that has to end first: one under the fleet's former name, or another fleet's rollback of its hosts. */
   awaits?: string | null;
   /** A fleet without known hosts got another version or configuration in Git. */
   isRedefined?: boolean;
@@ -70,6 +73,6 @@ export type PlanInput = ProofFacts & {
   follows?: { fleet: string; soakMs: number; at: string } | null;
   /** Stable order that spreads a wave over the fleet. */
   order: (uid: string) => string;
-  /** Name of a change. */
+  /** Computes the key that identifies a change from its description. */
   keyOf: (text: string) => string;
 };

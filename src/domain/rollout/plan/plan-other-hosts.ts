@@ -37,9 +37,9 @@ export type OtherHosts = {
 type Context = {
   fleet: FleetGoal;
   allowDowngrade: boolean;
-  /** Targets of the rollout that this plan creates; undefined: it creates none. */
+  /** Targets of the rollout that this plan creates. Undefined if it creates no rollout. */
   planned: ReadonlySet<string> | undefined;
-  /** A person aborted the catch-up during this change. */
+  /** An operator aborted the catch-up during this change. */
   isAborted: boolean;
 };
 
@@ -78,7 +78,10 @@ function hasRunFirstConfig(hosts: readonly PlanHost[], fleet: FleetGoal): boolea
   return hosts.some((host) => runsConfig(host, firstOf(host)) || isKnownGood(host));
 }
 
-/** Where no host has run a first configuration yet, the connected host with the first name goes first. Returns the hosts that wait for it. */
+/**
+ * If no host has run a first configuration yet, the connected host whose name sorts first tries it. Returns the hosts
+ * that wait for that trial.
+ */
 function followersOf(
   hosts: readonly PlanHost[],
   catchUp: readonly PlanTarget[],
@@ -101,7 +104,7 @@ function isObsolete({ fleet, allowDowngrade, planned }: Context, host: PlanHost,
   const { waiting = null } = host;
   if (waiting === null) return false;
   if (goal === null) return fleet.stage !== "queued" || host.isNewcomer === true;
-  // Catch-up must not bring what the new rollout's waves are to bring.
+  // Catch-up must not deliver the change ahead of the new rollout's waves.
   if (goal.by === "rollout" && planned !== undefined) return true;
   const fits = (to: string | null, now: string | null): boolean => to === null || to === now;
   if (!fits(waiting.toVersion, goal.state.version) || !fits(waiting.toConfig, goal.state.config)) return true;
@@ -145,7 +148,9 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
   else found.catchUp.push(target);
 }
 
-/** A change from another fleet that is the good state here leaves a rollback nothing to undo. */
+/**
+ * If the change that a host brought from another fleet is the last known good state here, a rollback must not undo it.
+ */
 const joinerOf = (fleet: FleetGoal, host: PlanHost, target: PlanTarget): PlanTarget =>
   withRollbackTarget(fleet, runsUnfinished(fleet, host) ? host : { ...host, origin: null }, target);
 
@@ -156,7 +161,7 @@ function placeReturn(
   found: OtherHosts,
 ): void {
   const target = targetOf(host, state);
-  // A revert that cannot bring the version must not keep the configuration from returning.
+  // If the revert cannot change the host's version, catch-up must still restore the configuration.
   const keepsVersion = state.version === null && (host.want.version ?? host.is.version) !== host.is.version;
   const isInRevert =
     fleet.stage === "good" && !keepsVersion && (planned?.has(host.uid) === true || host.openIn === "rollout");
@@ -169,7 +174,7 @@ function placeReturn(
   else found.leftOut.push(leave(host, why.code, why.message));
 }
 
-/** A version that is not allowed keeps neither a first configuration nor the rollback of one from the host. */
+/** If the version is not allowed, the host still gets its first configuration, or its configuration rollback. */
 function targetFor(
   { fleet, allowDowngrade }: Context,
   host: PlanHost,

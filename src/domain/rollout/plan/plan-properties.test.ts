@@ -46,10 +46,10 @@ describe("waves", () => {
     );
   });
 
-  test("sums are right for every N to 500 under a hundred random lists of shares [V5]", () => {
+  test("wave sizes add up to N, for every N up to 500 and 100 random lists of shares [V5]", () => {
     const lists = fc.sample(fc.array(share, { minLength: 1, maxLength: 6 }), { numRuns: 100, seed: 7 });
     const wrong: string[] = [];
-    // Each N with ten of the lists, each list with fifty N: all pairs would be the same test ten times as long.
+    // Pairs each N with only ten of the lists, because all pairs would take ten times as long.
     for (let n = 1; n <= 500; n += 1) {
       const members = membersOf(Array.from({ length: n }, () => ({ matches: [], state: "free", joined: false })));
       for (let i = n % 10; i < lists.length; i += 10) {
@@ -61,7 +61,7 @@ describe("waves", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("every N from 1 to 500: 10%, 50%, 100% is cumulative, rounded up", () => {
+  test("the shares 10%, 50% and 100% are cumulative and rounded up, for 1 to 500 hosts", () => {
     const rules = rulesOf([
       { upTo: "10%", selects: false },
       { upTo: "50%", selects: false },

@@ -18,9 +18,9 @@ export type MarkKind =
 export type Mark = { kind: MarkKind; key: string; isDue: boolean; atMs: number };
 export type FullPass = { revision: string; agents: number; atMs: number };
 
-/** The safety net for a change that leaves no mark. */
+/** All fleets are planned this often, in case a change left no mark. */
 export const FULL_PASS_MS = 15 * 60_000;
-/** Fewer agents are planned in no time. */
+/** With fewer agents, a plan is so fast that nothing is deferred. */
 const DEFER_FROM_AGENTS = 200;
 const DEFER_MS_PER_AGENT = 6;
 const LONGEST_DEFER_MS = 30_000;
@@ -43,7 +43,10 @@ export const restMsAfter = (planMs: number, agents: number): number =>
 export const needsFullPass = (last: FullPass | undefined, revision: string, nowMs: number): boolean =>
   last?.revision !== revision || Math.abs(nowMs - last.atMs) >= FULL_PASS_MS;
 
-/** `was`: its fleet in the last plan, undefined if no plan has seen it. `is`: undefined if it is gone. */
+/**
+ * `was`: the host's fleet in the last plan, or undefined if no plan has seen it. `is`: its fleet now, or undefined if
+ * the host is gone.
+ */
 export type MarkedHost = Pick<Mark, "isDue" | "atMs"> & {
   was: string | null | undefined;
   is: string | null | undefined;
@@ -71,8 +74,8 @@ export function scopeOf({ fleets, hosts, heirs }: ScopeFacts): FleetScope {
 }
 
 /**
- * Whether a plan that creates a rollout leaves nothing for the next plan to write. That holds when the rollout takes every
- * host that differs, and no earlier change, first configuration or catch-up is involved.
+ * Whether a plan that creates a rollout leaves nothing for the next plan to write. That is true when the rollout takes
+ * every host that differs, and no earlier change, first configuration or catch-up is involved.
  */
 export function isComplete(input: PlanInput, { action, catchUp, obsolete, leftOut }: FleetPlan): boolean {
   if (action.do !== "create" || action.isRevert || input.isRenamed === true || (input.dropped ?? null) !== null)

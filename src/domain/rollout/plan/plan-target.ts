@@ -8,7 +8,7 @@ import type { Downgrades } from "../rollback-target.ts";
 
 export type WantedState = {
   version: string | null;
-  /** Hexadecimal; null: the fleet gives none, or it does not render. */
+  /** The configuration's hash in hexadecimal. Null if the fleet has no configuration, or if it does not render. */
   config: string | null;
 };
 /** The details of an earlier attempt that determine whether a retry could end differently. */
@@ -18,26 +18,26 @@ export type TriedChange = {
   fromVersion?: string | null;
   fromConfig?: string | null;
 };
-/** A rollback that has not returned the host yet. A null part is none of its concern. */
+/** The state that a rollback still has to restore on a host. The rollback does not change a null part. */
 export type OwedReturn = WantedState & {
   fleet: string;
   n: number;
   /** The rollback is still running. */
   isOpen: boolean;
-  /** How often catch-up has failed at it. */
+  /** How often catch-up has failed to restore this state. */
   failures: number;
   wasRefused: boolean;
   /** Why the rollback's own attempt failed. */
   failure?: FailureClass | null;
-  /** Its fleet has no newer rollout, so `retry` repeats the rollback. */
+  /** The fleet has no newer rollout, so `retry` repeats the rollback. */
   isNewest?: boolean;
-  /** A part has no earlier state, so the host never counts as returned. */
+  /** A part has no earlier state, so the host never counts as rolled back. */
   isPartial: boolean;
 };
 /** What a host ran before its unfinished changes, in the parts that they change. */
 export type Origin = WantedState & {
   wasChanged: boolean;
-  /** The versions and configurations that they were to give it. */
+  /** The versions and configuration hashes that those changes were to give the host. */
   brought: readonly string[];
   isNewcomer?: boolean;
   owed?: OwedReturn | null;
@@ -49,51 +49,57 @@ export type PlanHost = Downgrades & {
   want: WantedState;
   /** Set when the configuration does not render for this agent. Only this agent is skipped. */
   renderError: string | null;
-  /** Its collector lacks components of the wanted configuration; a newer version may bring them. */
+  /** The collector lacks components that the desired configuration uses. A newer version may add them. */
   isIncompatible?: boolean;
   /** The desired state at the last planned commit. Null if the agent was never planned. */
   before: WantedState | null;
-  /** Reported by the collector. `config` is the hash of ours that is applied, `started` that one of ours was sent. */
+  /**
+   * Reported by the collector. `config` is the hash of the applied configuration from Myriarch. `hasConfig`: Myriarch
+   * has sent the host a configuration.
+   */
   is: { version: string; config: string | null; hasConfig: boolean };
-  /** Waves whose selector matches. */
+  /** The waves whose selector matches the host. */
   matches: number[];
   unhealthy: string[];
-  /** The last plan had it in another fleet, or left it out for a downgrade that is allowed now. */
+  /** The last plan had the host in another fleet, or left it out for a downgrade that is allowed now. */
   isAdmitted?: boolean;
-  /** Its move into this fleet is unfinished, so the fleet's last known good state is not its own. */
+  /** The host's move into this fleet is unfinished, so the fleet's last known good state does not apply to it. */
   isNewcomer?: boolean;
-  /** It is an ephemeral host that has left, and is not forgotten yet. */
+  /** The host is ephemeral and has left, and is not forgotten yet. */
   hasLeft?: boolean;
-  /** It has no configuration from Myriarch yet, and its own receives data. */
+  /** The host has no configuration from Myriarch yet, but receives data with its own. */
   isAdopted?: boolean;
-  /** Freezes of fleets that it has left. */
+  /** The freezes of fleets that the host has left. */
   freezes?: readonly Freeze[];
   /** `yes` when the server can roll the host back from the desired version, else the code of the obstacle. */
   wayBack: string;
-  /** Its last attempt towards exactly this state failed: only `retry` or a change tries again. */
+  /** The host's last attempt to reach exactly this state failed. Only `retry` or a new change tries again. */
   hasFailed: boolean;
-  /** Why its last attempt failed. */
+  /** Why the host's last attempt failed. */
   failure?: FailureClass | null;
-  /** Its last catch-up was not sent, because it lacks a component or a reference. */
+  /** The host's last catch-up was not sent, because the host lacks a component or a reference. */
   isUnfit?: boolean;
   /** A catch-up change that was recently refused, and would be again. */
   refused?: TriedChange | null;
-  /** What its last catch-up failed at. While a change is blocked, that is not the desired state. */
+  /**
+   * The goal of the host's last catch-up, if that failed. While a change is blocked, this goal differs from the desired
+   * state.
+   */
   failed?: TriedChange | null;
   /** The catch-up change that a user aborted during the fleet's current change. */
   aborted?: TriedChange | null;
-  /** The agent that its host came back as. */
+  /** The UID of the agent that replaced this one when the host registered again. */
   supersededBy?: string | null;
-  /** The goal of its pending catch-up, if it has one. */
+  /** The goal of the host's pending catch-up, if it has one. */
   waiting?: TriedChange | null;
   /** Where another attempt of this host is open. */
   openIn: "none" | "catch_up" | "rollout";
-  /** It is a target of the active rollout. */
+  /** The host is a target of the active rollout. */
   isTarget: boolean;
   isConnected?: boolean;
   failureDomain?: string | null;
   origin?: Origin | null;
-  /** Whether the server has a signed archive of this version for it. */
+  /** Whether the server has a signed archive of this version for the host. */
   hasArchive?: (version: string) => boolean;
 };
 export type PlanTarget = {
@@ -106,7 +112,7 @@ export type PlanTarget = {
   wayBack: string;
   unhealthyBefore: string[];
   matches: number[];
-  /** Where a rollback returns the host, if that is not where it comes from. */
+  /** The host's rollback target, if it differs from `fromVersion` and `fromConfig`. */
   backVersion?: string;
   backConfig?: string;
   /** An unfinished earlier rollout has changed the host. */
@@ -114,7 +120,7 @@ export type PlanTarget = {
   isNewcomer?: true;
   /** The intent of a catch-up target. Defaults to `catch_up`. */
   intent?: Intent;
-  /** RFC 3339: it is not offered before. */
+  /** The target gets no offer before this time (RFC 3339). */
   bakeUntil?: string;
 };
 /** Why a host that differs from the desired state is skipped. */
@@ -152,7 +158,10 @@ export function targetOf(host: PlanHost, want: WantedState): PlanTarget | undefi
   };
 }
 
-/** Without `allowDowngrade` a host goes down only to where its last success, or an unfinished change, took it from. */
+/**
+ * Without `allowDowngrade`, a host may downgrade only to the version that it ran before its last successful update or
+ * before an unfinished change.
+ */
 export function isDowngradeAllowed(
   allowDowngrade: boolean,
   host: PlanHost,
@@ -209,7 +218,7 @@ export function leaveAsDowngrade(host: PlanHost, target: PlanTarget): LeftOut {
 export const needsAllowDowngrade = (code: string | undefined): boolean =>
   code === "downgrade_not_allowed" || code === "version_not_semver";
 
-/** In the frozen order; the name of each is computed once. */
+/** Sorts by the stable `order` key, which is computed once per host. */
 export function inOrder<T extends { host: string }>(targets: readonly T[], order: (uid: string) => string): T[] {
   const keyed = targets.map((target) => ({ target, key: order(target.host) }));
   keyed.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));

@@ -16,7 +16,7 @@ describe("what a change is", () => {
     const plan = planFleet(input({ hosts: [host("a", same)] }));
     expect(plan).toMatchObject({ changeKey: "k1", action: { do: "nothing" }, settles: false });
   });
-  test("a difference that no commit caused is no change: labels, joiners, drift", () => {
+  test("a difference that no commit caused, such as labels, new hosts or drift, is left to catch-up", () => {
     const plan = planFleet(input({ commit: "c1", hosts: [host("a"), host("new", { before: null })] }));
     expect(plan.changeKey).toBe("k1");
     expect(plan.action.do).toBe("nothing");
@@ -57,18 +57,21 @@ describe("a host whose catch-up was refused", () => {
 });
 
 describe("a blocked change is planned only once", () => {
-  test.each(["aborted", "failed", "rolled_back", "succeeded"])("whatever its outcome: %s [V14]", (state) => {
-    const at = input({
-      state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
-      newest: { wantedKey: NEW, state },
-    });
-    expect(planFleet(at).action).toMatchObject({ do: "nothing" });
-    expect(
-      planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
-        .do,
-    ).toBe("nothing");
-  });
-  test("unless its rollout was cancelled while the fleet was missing from Git", () => {
+  test.each(["aborted", "failed", "rolled_back", "succeeded"])(
+    "it is not planned again after its rollout ended as %s [V14]",
+    (state) => {
+      const at = input({
+        state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
+        newest: { wantedKey: NEW, state },
+      });
+      expect(planFleet(at).action).toMatchObject({ do: "nothing" });
+      expect(
+        planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
+          .do,
+      ).toBe("nothing");
+    },
+  );
+  test("it is planned again if its rollout was cancelled while the fleet was missing from Git", () => {
     const state = { changeKey: "k1", plannedKey: "k1", seenCommit: "c2" };
     expect(planFleet(input({ state, newest: { wantedKey: "k1", state: "superseded" } })).action.do).toBe("create");
   });
@@ -130,7 +133,7 @@ describe("while a rollout is active", () => {
       catchUp: [],
     });
   });
-  test("onNewChange queue lets it finish", () => {
+  test("a newer change lets it finish if onNewChange is queue", () => {
     expect(planFleet(input({ active: { ...active, onNewChange: "queue" } })).action).toMatchObject({ do: "nothing" });
   });
   test("new hosts join its last wave", () => {
@@ -168,16 +171,16 @@ describe("target selection", () => {
     });
   });
   test.each([
-    ["a downgrade is left out", {}, false, []],
-    ["one step back to the version before is allowed", { stepDown: "0.162.0" }, false, ["a"]],
-    ["allowDowngrade allows any", {}, true, ["a"]],
+    ["a host that would be downgraded is skipped", {}, false, []],
+    ["a downgrade to the host's previous version is allowed", { stepDown: "0.162.0" }, false, ["a"]],
+    ["allowDowngrade allows any downgrade", {}, true, ["a"]],
   ])("%s", (_name, change, allowDowngrade, targets) => {
     const newer = host("a", { is: { version: "0.163.0", config: "bb", hasConfig: true }, ...change });
     const plan = planFleet(input({ hosts: [newer], allowDowngrade }));
     expect(plan.action.do === "create" ? hosts(plan.action.targets) : []).toEqual(targets);
     expect(plan.leftOut.map(({ code }) => code)).toEqual(targets.length === 0 ? ["downgrade_not_allowed"] : []);
   });
-  test("an agent whose configuration does not render keeps it and still gets the version; others go on", () => {
+  test("an agent whose configuration does not render keeps its old one and still gets the version, and other agents are unaffected", () => {
     const broken = host("a", { want: { version: "0.162.0", config: null }, renderError: "no such parameter" });
     const plan = planFleet(input({ hosts: [broken, host("b")] }));
     expect(plan.action.do === "create" ? plan.action.targets.map(({ toConfig }) => toConfig) : []).toEqual([
@@ -197,7 +200,7 @@ describe("target selection", () => {
     const first = { is: { version: "0.161.0", config: null, hasConfig: false }, isIncompatible: true };
     expect(hosts(planFleet(input({ proven: null, newest: null, hosts: [host("a", first)] })).catchUp)).toEqual([]);
   });
-  test("a host whose last attempt to get there failed waits for retry or a change", () => {
+  test("a host whose last attempt to reach the desired state failed waits for retry or a change", () => {
     const plan = planFleet(input({ commit: "c1", hosts: [host("a", { hasFailed: true })] }));
     expect(plan.catchUp).toEqual([]);
   });
@@ -241,7 +244,7 @@ describe("a catch-up that has not begun", () => {
     expect(planFleet(input({ ...isHeld, hosts: [waits(want, { is: old })] })).obsolete).toEqual(["a"]);
     expect(planFleet(input({ ...isHeld, proven: null, hosts: [waits(want, { is: old })] })).obsolete).toEqual(["a"]);
   });
-  test("with the first configuration goes on beside the rollout that brings the version", () => {
+  test("continues with a first configuration while a rollout installs the version", () => {
     const fresh = { before: null, is: { version: "0.161.0", config: null, hasConfig: false } };
     const first = { state: { changeKey: null, plannedKey: null, seenCommit: null }, newest: null, proven: null };
     const of = (toConfig: string) =>
@@ -249,7 +252,7 @@ describe("a catch-up that has not begun", () => {
     expect(of("bb")).toEqual([]);
     expect(of("aa")).toEqual(["a"]);
   });
-  test("that has become a downgrade is dropped, unless the fleet allows it", () => {
+  test("is dropped if it has become a downgrade, unless the fleet allows downgrades", () => {
     const moved = waits({ toVersion: "0.162.0", toConfig: null }, { is: { ...old, version: "0.163.0" } });
     const at = { commit: "c1", state: { changeKey: "k1", plannedKey: "k1", seenCommit: "c1" } };
     expect(planFleet(input({ ...at, hosts: [moved] })).obsolete).toEqual(["a"]);

@@ -24,24 +24,26 @@ export type FleetPlan = {
     | { do: "supersede"; n: number; isRevert: boolean }
     | { do: "nothing"; because: string };
   stage: Stage;
-  /** The parts of the desired state that are known to be good from now on; null: the baseline stays. */
+  /** The parts of the desired state that become the last known good state. Null if that state does not change. */
   good: { hasVersion: boolean; hasRun: boolean } | null;
-  /** A host now runs the baseline's configuration, which none was known to have run. */
+  /** This plan is the first to see a host run the last known good configuration. */
   hasBaselineRun: boolean;
-  /** The desired state needs no rollout now, but differs from the good one in ways that no host has proved. */
+  /**
+   * The desired state needs no rollout now, but it differs from the last known good state and no host has tested it.
+   */
   isUnproven: boolean;
   /** Why the change is blocked before any rollout: a dropped version choice would downgrade hosts. */
   hold: string | null;
   /** Targets that join the last wave of the active rollout. */
   joiners: PlanTarget[];
   catchUp: PlanTarget[];
-  /** How many more catch up when one host has tried their first configuration. */
+  /** The number of hosts that wait for another host to try the first configuration before they catch up. */
   followers: number;
   /** Hosts whose pending catch-up targets an outdated state. */
   obsolete: string[];
   /** Hosts that run the fleet's good state again, after unfinished changes. */
   settled: string[];
-  /** Hosts that have returned after their rollback ended. */
+  /** Hosts that reached their rollback target after the rollback had ended. */
   returned: { host: string; fleet: string; n: number }[];
   /** Hosts that differ from the desired state and are not updated automatically, with the reason. */
   leftOut: LeftOut[];
@@ -112,7 +114,9 @@ function historyOf(hosts: readonly PlanHost[], isGood: boolean): Pick<FleetPlan,
   };
 }
 
-/** The fleet's last known good state is not good for a host that brought along a stop of it. */
+/**
+ * Treats a host as a newcomer if it brought a stop from another fleet that covers this fleet's last known good state.
+ */
 function withStoppedAsNewcomers(input: PlanInput): PlanInput {
   const { stops = [], hosts, proven } = input;
   const ofHosts = stops.filter((stop) => stop.hosts !== undefined);
@@ -222,7 +226,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
   const meetsStop =
     state.changeKey === state.plannedKey &&
     stops.some(({ isCarried, isReceived }) => isCarried === true && isReceived === true);
-  // Its rollout was cancelled while the fleet was missing from Git.
+  // The change's rollout was cancelled while the fleet was missing from Git.
   const isOrphaned = newest?.state === "superseded" && newest.wantedKey === state.changeKey;
   // The first host to join would get the change without its promotion, or as part of an older rollout.
   const isUnseen =
@@ -233,7 +237,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
   // A retry would have no canary, so the hosts that replaced the targets get a rollout of their own.
   const isDeserted = newest?.isDeserted === true && newest.wantedKey === state.changeKey && hosts.some(isBehind);
   const isProvable = !isBlocked && state.changeKey === state.plannedKey && canProveNow(input);
-  // These have the same commit and hosts as the last change, so their name must differ in another way.
+  // In these cases the commit and the hosts equal those of the last change, so the key must differ in another way.
   const isRepeated = isOrphaned || isDeserted || meetsStop || isProvable || input.isRenamed === true;
   const isRenewed = isRepeated || isChosenAgain(input) || isUnseen;
   if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || isMoveUndone || hosts.some(differs))))
@@ -248,8 +252,8 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
 }
 
 /**
- * Dropping a choice plans no downgrade that the fleet does not allow: the change is held as
- * long as it needs one. The next change, by a commit or a choice, is planned like any other.
+ * If a dropped version choice would need a downgrade that the fleet does not allow, the change is blocked. The next
+ * change, by a commit or a choice, is planned like any other.
  */
 function whyDropBlocks({ dropped = null, hosts, state }: PlanInput, changeKey: string, left: LeftOut[]): string | null {
   const forbidden = left.filter(({ code }) => code === "downgrade_not_allowed").length;

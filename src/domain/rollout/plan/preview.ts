@@ -22,7 +22,7 @@ import { showWindow, type WindowShown } from "../window/window-text.ts";
 
 export type PreviewHost = OfferHost & {
   connected: boolean;
-  /** The state of the desired version's artifact for this platform. Null: not fetched yet. */
+  /** The state of the desired version's artifact for this platform. Null if it has not been fetched yet. */
   artifactState: string | null;
 };
 export type PreviewInput = {
@@ -30,11 +30,11 @@ export type PreviewInput = {
   policy: FrozenPolicy;
   distribution: string | null;
   version: string | null;
-  /** What decides whether a host can be offered; undefined when its agent has just gone. */
+  /** The facts that decide whether a host can get an offer. Undefined if its agent has just been removed. */
   hostOf: (uid: string) => PreviewHost | undefined;
-  /** Why the fleet's change is held. */
+  /** Why the fleet's change is blocked. */
   held: { n: number | null; because: string } | null;
-  /** The wanted release was revoked: by whom, and why. */
+  /** Who revoked the desired release, and why. Null if it is not revoked. */
   revoked: HoldEntry | null;
   /** The kind of executor that installs the version. Default: the updater. */
   carrier?: CarrierKind;
@@ -50,7 +50,7 @@ export type PreviewWave = {
   approval: Approval;
   bakeMs: number;
   size: number;
-  /** Of those: not connected now. */
+  /** How many of the wave's hosts are offline now. */
   offline: number;
   startsMs: number | null;
   endsMs: number | null;
@@ -72,19 +72,19 @@ export type FleetPreview = {
   maxConcurrent: number;
   startsMs: number | null;
   endsMs: number | null;
-  /** The window that is open, or the next one; null: the policy has none. */
+  /** The maintenance window that is open, or else the next one. Null if the policy has none. */
   window: WindowShown | null;
-  /** Null: its rollout does not wait for promotion. */
+  /** The fleet that this one follows. Null if the rollout does not wait for promotion. */
   follows: { fleet: string; soakMs: number } | null;
   withoutWayBack: PlanTarget[];
-  /** Absent without a warning. */
+  /** Absent if there are no data flow warnings. */
   dataFlow?: FlowPreview;
   refused: (Refusal & { host: string; hostName: string })[];
   leftOut: LeftOut[];
   joiners: number;
   catchUp: number;
   held: { n: number | null; because: string } | null;
-  /** A rollout of it is held from its first moment. */
+  /** Set if the desired release is revoked, in which case the rollout starts held. */
   revoked: HoldEntry | null;
 };
 
@@ -162,7 +162,10 @@ function describeWaits(
 const isDown = ({ fromVersion, toVersion }: PlanTarget): boolean =>
   fromVersion !== null && toVersion !== null && compareVersions(toVersion, fromVersion) < 0;
 
-/** What happens now, and the plan that follows: a rollout that is under way ends first, and what it brought is not known yet. */
+/**
+ * Returns what happens now, and the plan that follows. An active rollout must end first, so that plan cannot know how
+ * far it gets.
+ */
 function evaluateOutcome(
   plan: PlanInput,
   now: FleetPlan,

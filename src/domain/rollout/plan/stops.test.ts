@@ -34,7 +34,7 @@ function carried(stop: Stop, settingsOfHost: (uid: string) => object, good = {})
     .join("");
 }
 
-test("one kept setting carries a user's stop, and only all of them an automatic one", () => {
+test("a user's stop applies if any stopped setting remains, and an automatic stop only if all remain", () => {
   expect(carried(STOP, () => ({ a: 1, b: 2 }))).toBe("a");
   expect(carried({ ...STOP, by: "system" }, () => ({ a: 1, b: 2 }))).toBe("");
   expect(carried({ ...STOP, by: "system" }, () => ({ a: 1, b: 1 }))).toBe("ab");
@@ -55,7 +55,7 @@ test("a stop that came with hosts does not apply without them, and its copies me
   ]);
 });
 
-test("a stop holds for one returned host, although the others have its settings as their good state", () => {
+test("a stop applies to one rolled-back host, although its settings are the last known good state of the others", () => {
   const hosts = ["h0", "h1"].map((uid) => planHost(uid));
   const stopped = render("", { a: 1, b: 1 });
   const parts = markStop(

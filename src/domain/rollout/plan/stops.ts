@@ -10,7 +10,7 @@ import type { PlanHost, WantedState } from "./plan-target.ts";
 type StopKind = "pause" | BlockerKind;
 export type StopCause = HoldEntry & { kind: StopKind };
 export type RolloutChange = {
-  /** Null: the rollout changed no version. */
+  /** Null if the rollout changed no version. */
   version: string | null;
   /** Each distinct configuration change, with some hosts that were to get it. */
   configs: { hosts: string[]; changes: SettingChange[] }[];
@@ -21,9 +21,9 @@ export type Stop = StopCause &
     rollout: string;
     /** The rollout that keeps this record carries the stopped change: resuming it lifts the stop. */
     isCarried?: boolean;
-    /** The hosts that it protects, in whichever fleet they are. Absent: the whole fleet. */
+    /** The hosts that the stop protects, in whichever fleet they are. If absent, it protects the whole fleet. */
     hosts?: readonly string[];
-    /** It came from outside since the fleet's newest rollout was planned. */
+    /** The fleet received this stop from outside after the fleet's newest rollout was planned. */
     isReceived?: boolean;
   };
 type Stoppable = {
@@ -31,11 +31,11 @@ type Stoppable = {
   holds: Holds;
   ending: Ending | null;
   endedBy: HoldEntry | null;
-  /** It has ended as `failed`, and not only for lack of an archive or of a host that can be updated. */
+  /** The rollout ended as `failed`, and not only for lack of an archive or of a host that can be updated. */
   hasFailedOnHosts: boolean;
 };
 
-/** Null: nothing stopped the rollout that its change inherits. */
+/** The stop that later rollouts of the same change inherit from this rollout, or null if there is none. */
 export function stopCauseOf(rollout: Stoppable): StopCause | null {
   const { state, holds, ending, endedBy } = rollout;
   const isInherited = (kind: BlockerKind): boolean => state !== "succeeded" && RULES[kind].inheritedBy !== "none";
@@ -103,7 +103,10 @@ export function markStop(stored: Stop, state: Compared): Stop[] {
 export const isChange = ({ version, configs }: RolloutChange): boolean =>
   version !== null || configs.some(({ changes }) => changes.length > 0);
 
-/** `isAnyEnough`: a user does not say which setting was harmful. Otherwise, changing one setting is a fix. */
+/**
+ * The part of `change` that `state` still contains. With `isAnyEnough`, any remaining setting counts, because a user's
+ * stop does not say which one was harmful. Otherwise, changing one setting counts as a fix.
+ */
 export function carriedOf(change: RolloutChange, state: Compared, isAnyEnough: boolean): RolloutChange {
   const { hosts, version, configOf, goodOf, read } = state;
   const hasVersion =
@@ -179,9 +182,9 @@ export function mergeStops(stops: readonly Stop[]): Stop[] {
   return [...merged.values()];
 }
 
-/** Empty for a configuration whose bytes are not at hand. */
+/** Parses the settings of the configuration with this hash. They are empty if its content is not available. */
 export type ReadSettings = ((config: string) => Settings) & {
-  /** Its `lineSum`, which costs far less than parsing. */
+  /** The configuration's `lineSum`, which costs far less than parsing. */
   sumOf?: (config: string) => number | undefined;
 };
 
@@ -202,7 +205,7 @@ function describeStop({ rollout, kind, by, reason, version, configs }: Stop): st
   return `rollout ${rollout} (${what.join(" and ")}) ${VERBS[kind] ?? "was stopped"}${who}${reason === "" ? "" : `: ${reason}`}`;
 }
 
-/** The holds that a successor starts with. `pause`: a person's pause of the rollout that it replaces. */
+/** The holds that a successor starts with. `pause`: an operator's pause of the rollout that it replaces. */
 export function inheritedHolds(stops: readonly Stop[], pause: HoldEntry | null): Holds {
   const carried = stops.filter(
     ({ isCarried, at, kind }) => isCarried === true && !(kind === "pause" && at === pause?.at),

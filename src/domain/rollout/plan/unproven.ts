@@ -1,6 +1,6 @@
 /**
- * A commit to a fleet without hosts needs no rollout, but nothing has proved it either. The last known good state stays, new
- * hosts get that, and the first one that runs it starts the commit's rollout.
+ * A commit to a fleet without hosts needs no rollout, but no host has tested it either. The last known good state
+ * stays, new hosts get that, and the first one that runs it starts the commit's rollout.
  */
 import { targetOf, type PlanHost, type WantedState } from "./plan-target.ts";
 
@@ -8,15 +8,18 @@ export type ProofFacts = {
   hosts: readonly PlanHost[];
   /** The last known good state of a host; null without one. */
   proven: ((uid: string) => WantedState | null) | null;
-  /** False: no host is known to have run its configuration. */
+  /** False if no host is known to have run the last known good configuration. */
   hasProvenRun?: boolean;
-  /** The desired state changed while no host could prove it. */
+  /** The desired state changed while no host could test it. */
   hasUnprovenChange?: boolean;
 };
 
 const isConfigured = ({ is, openIn }: PlanHost): boolean => is.hasConfig && openIn !== "catch_up";
 
-/** The fleet has a good state to keep, and no host yet that could prove another. Hosts that cannot run it would wait forever. */
+/**
+ * Whether the fleet has a last known good state to keep, and no host yet that could test another. False if no host can
+ * run that state, because the hosts would wait forever.
+ */
 export const lacksWitness = ({ hosts, proven, hasProvenRun = true }: ProofFacts): boolean =>
   proven !== null &&
   hasProvenRun &&
@@ -32,7 +35,7 @@ export function wantsUnproven({ proven }: ProofFacts, { uid, want }: PlanHost, p
   );
 }
 
-/** A host runs the good state now, so the unproven change can be rolled out to it. */
+/** Whether a host runs the last known good state now, so that the untested change can be rolled out to it. */
 export const canProveNow = (facts: ProofFacts): boolean =>
   facts.hasUnprovenChange === true &&
   facts.hosts.some(

@@ -1,4 +1,4 @@
-/** When a host may begin, and when waves of a plan do, with and without `finishInWindow`. */
+/** Tests when a host may start, and when the waves of a plan start, with and without `finishInWindow`. */
 import { describe, expect, test } from "vitest";
 import { estimateWaves } from "../plan/estimate.ts";
 import { NOTHING_MEASURED } from "../plan/estimate-host.ts";
@@ -14,20 +14,30 @@ const rules = (start: string, end: string, finishInWindow = true): WindowRules =
 });
 const tomorrow = (clock: string): number => at(clock) + 24 * 60 * MIN;
 
-describe("the gate", () => {
+describe("the maintenance window gate", () => {
   test("is always open without windows, however long a host takes", () =>
     expect(evaluateWindow({ ...rules("00:00", "01:00"), windows: [] }, { hosts: 1, p90Ms: 9e9 }, 0)).toEqual({
       open: true,
       untilMs: null,
     }));
 
-  // a host takes seven minutes at first: its health wait and five
+  // Without measurements, a host takes seven minutes: its health wait plus five.
   test.each<[string, boolean, string, object]>([
-    ["it fits", true, "22:52:59", { open: true, untilMs: at("22:53:00") }],
-    ["a moment later it does not", true, "22:53:00", { open: false, why: "too_late", closesMs: at("23:00:00") }],
-    ["the next opening is the next one in which it fits", true, "22:53:00", { opensMs: tomorrow("22:00:00") }],
-    ["without finishInWindow a host begins to the last moment", false, "22:59:59", { untilMs: at("23:00:00") }],
-    ["outside of all", true, "23:00:00", { open: false, why: "closed", opensMs: tomorrow("22:00:00") }],
+    ["is open while a host can finish in the window", true, "22:52:59", { open: true, untilMs: at("22:53:00") }],
+    [
+      "is closed once a host would not finish in the window",
+      true,
+      "22:53:00",
+      { open: false, why: "too_late", closesMs: at("23:00:00") },
+    ],
+    [
+      "opens again with the next window in which a host can finish",
+      true,
+      "22:53:00",
+      { opensMs: tomorrow("22:00:00") },
+    ],
+    ["is open until the window ends without finishInWindow", false, "22:59:59", { untilMs: at("23:00:00") }],
+    ["is closed outside all windows", true, "23:00:00", { open: false, why: "closed", opensMs: tomorrow("22:00:00") }],
   ])("%s", (_what, finish, clock, gate) =>
     expect(evaluateWindow(rules("22:00", "23:00", finish), NOTHING_MEASURED, at(clock))).toMatchObject(gate),
   );
@@ -73,19 +83,19 @@ describe("a plan", () => {
       ({ startsMs, endsMs }) => [startsMs, endsMs].map((ms) => new Date(ms ?? 0).toISOString().slice(8, 16)),
     );
 
-  test("begins its batches as long as a window is open", () =>
+  test("starts batches as long as a window is open", () =>
     expect(times(false)).toEqual([
       ["07T22:00", "07T22:07"],
       ["07T22:07", "07T22:21"],
     ]));
 
-  test("with finishInWindow the batch that would not end in it begins in the next one", () =>
+  test("with finishInWindow, moves a batch that would overrun the window to the next one", () =>
     expect(times(true)).toEqual([
       ["07T22:00", "07T22:07"],
       ["07T22:07", "08T22:07"],
     ]));
 
-  test("never begins where no window is long enough", () =>
+  test("never starts if no window is long enough", () =>
     expect(estimateWaves({ ...rules("22:00", "22:05"), spacingMs: 0 }, waves, 8, at("12:00:00"))).toEqual([
       { startsMs: null, endsMs: null },
       { startsMs: null, endsMs: null },

@@ -14,13 +14,13 @@ export type Need = { ms: number; hosts: number };
 export type WindowVerdict =
   /** `untilMs` is when the gate closes, or null if it never does. */
   | { open: true; untilMs: number | null }
-  /** Outside all windows. `opensMs` null: none opens within two weeks. */
+  /** Outside all windows. `opensMs` is null if none opens within two weeks. */
   | { open: false; why: "closed"; opensMs: number | null }
-  /** Inside one, and a host that began now would not finish in it. */
+  /** Inside a window, but a host that started now would not finish before it closes. */
   | { open: false; why: "too_late"; opensMs: number; closesMs: number; need: Need }
-  /** No window of two weeks is as long as a host takes. */
+  /** No window in the next two weeks is long enough for one host. */
   | { open: false; why: "never_fits"; opensMs: null; longestMs: number; need: Need };
-/** `opensMs`: when the freeze ends, and the windows decide again; null: when a person lifts it. */
+/** `opensMs` is when the freeze ends and the windows apply again. It is null if an operator must lift the freeze. */
 export type FrozenGate = { open: false; why: "frozen"; opensMs: number | null; frozen: Frozen };
 export type WindowGate = WindowVerdict | FrozenGate;
 export type ClosedGate = Extract<WindowVerdict, { open: false }>;
@@ -57,7 +57,7 @@ export function evaluateWindow(policy: WindowRules, measured: Measured, nowMs: n
     : { open: false, why: "closed", opensMs };
 }
 
-/** A host begins before it. */
+/** The time before which a host must start in order to finish within this window. */
 function lastStart({ fromMs, toMs }: Span, needMs: number): number {
   if (toMs - fromMs < needMs) return Number.NEGATIVE_INFINITY;
   return Math.min(toMs, Math.max(toMs - needMs, fromMs + GRACE_MS));

@@ -6,7 +6,7 @@ import { windowDays, type Span, type Stretch, type WindowDay } from "./windows.t
 
 /**
  * Describes how a clock change, such as daylight saving, alters this window's length, or skips a window between `nowMs`
- * and its opening. Null: no effect.
+ * and its opening. Returns null if there is no such effect.
  */
 export function shiftText(windows: readonly Window[], nowMs: number, { fromMs, toMs }: Span): string | null {
   const days = windows.flatMap((window) => windowDays(window, nowMs));

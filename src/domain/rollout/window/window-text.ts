@@ -23,11 +23,11 @@ import { spansFrom, windowDays, type Span } from "./windows.ts";
 export type WindowShown = {
   /** A host may begin now. */
   open: boolean;
-  /** When the next host may begin; null: now, or no window is long enough. */
+  /** When the next host may begin. Null if the window is open now, or if no window is long enough. */
   opensMs: number | null;
   /** When that window closes. */
   closesMs: number | null;
-  /** Both by the clock of the policy's zone. */
+  /** The opening and closing times as text, in the policy's time zone. */
   says: string;
   /** How a clock change affects this window or an earlier one, or null. */
   shift: string | null;
@@ -94,18 +94,18 @@ export function openingText(gate: WaitingGate, windows: readonly Window[], nowMs
   return `the maintenance window opens (${clockText(span.fromMs, zoneOf(windows, span, nowMs))}${shift === null ? "" : `: ${shift}`})`;
 }
 
-/** A person must decide: no window of two weeks is long enough. */
+/** The message for when no window in the next two weeks is long enough, which needs an operator. */
 export const neverFitsText = ({ need, longestMs }: Extract<ClosedGate, { why: "never_fits" }>): string =>
   `no maintenance window is long enough: ${needText(need)}, but the longest window lasts ${lengthText(longestMs)}`;
 
 const needText = ({ ms, hosts }: Need): string =>
   `a host takes about ${lengthText(ms)} (${hosts === 0 ? "assumed; no host has finished yet" : `90th percentile of ${plural(hosts, "host")}`})`;
 
-/** `2027-03-28 03:00+02:00 Europe/Berlin`. */
+/** For example `2027-03-28 03:00+02:00 Europe/Berlin`. */
 const clockText = (ms: number, timezone: string): string =>
   `${DateTime.fromMillis(ms, { zone: timezone }).toFormat("yyyy-MM-dd HH:mmZZ")} ${timezone}`;
 
-/** The zone of the window that makes this span, or its end. */
+/** The time zone of the window that starts this span, or else of the one that ends it. */
 function zoneOf(windows: readonly Window[], { fromMs, toMs }: Span, nowMs: number): string {
   const has = (window: Window, holds: (span: Span) => boolean): boolean =>
     windowDays(window, nowMs).some(({ spans }) => spans.some(holds));

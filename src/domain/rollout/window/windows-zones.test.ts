@@ -16,26 +16,28 @@ const WEEK = 7 * 1_440;
 const ZONES = [
   "Europe/Berlin",
   "America/New_York",
-  // half an hour
+  // Shifts by only half an hour.
   "Australia/Lord_Howe",
-  // three quarters of an hour from its neighbour, and changes at 02:45
+  // Has a 45-minute offset, and changes at 02:45.
   "Pacific/Chatham",
   "Pacific/Auckland",
   "Australia/Sydney",
-  // no midnight on the day of the change, and one twice
+  // These change at midnight, so an hour next to midnight is skipped or repeated.
   "America/Havana",
   "America/Santiago",
-  // no changes
+  // These have no clock changes.
   "Asia/Kolkata",
   "UTC",
 ] as const;
 type Zone = (typeof ZONES)[number];
 
-/** From that instant on clocks are this far ahead of UTC. */
+/** From `atMs` on, local time is `offsetMs` ahead of UTC. */
 type Change = { atMs: number; offsetMs: number };
 const committed = new URL("./golden/zone-changes.json", import.meta.url);
 
-/** `Europe/Berlin  Sun Mar 28 01:00:00 2027 UT = Sun Mar 28 03:00:00 2027 CEST isdst=1 gmtoff=7200` */
+/**
+ * Parses lines like `Europe/Berlin  Sun Mar 28 01:00:00 2027 UT = Sun Mar 28 03:00:00 2027 CEST isdst=1 gmtoff=7200`
+ */
 function fromZdump(zone: Zone): Change[] {
   const text = execFileSync("zdump", ["-v", "-c", "1940,2030", zone], { encoding: "utf8" });
   return Array.from(text.matchAll(/ {2}\w{3} (\w{3} .+?) UT = .* gmtoff=(-?\d+)$/gm), ([, at = "", gmtoff]) => ({
@@ -50,12 +52,12 @@ function readChanges(): { source: string; of: (zone: Zone) => readonly Change[] 
     return { source: "zdump of this system", of: (zone) => all.get(zone) ?? [] };
   } catch {
     const all = JSON.parse(readFileSync(committed, "utf8")) as Record<Zone, Change[]>;
-    return { source: "instants that zdump printed once, for this system has none", of: (zone) => all[zone] };
+    return { source: "recorded zdump output", of: (zone) => all[zone] };
   }
 }
 const { source, of } = readChanges();
 
-/** What clocks show every five minutes, as the minute of the week. */
+/** The local time at every five-minute step, as a minute of the week. */
 function readClocks(changes: readonly Change[]): Int16Array {
   const clocks = new Int16Array((TO - FROM) / STEP);
   for (let i = 0, next = 0; i < clocks.length; i += 1) {
@@ -68,7 +70,7 @@ function readClocks(changes: readonly Change[]): Int16Array {
   return clocks;
 }
 
-/** Which minutes of the week the policy means, with nothing known of zones. */
+/** Which minutes of the week the windows cover, ignoring time zones. */
 function readWeek(windows: readonly Pick<Window, "days" | "start" | "end">[]): boolean[] {
   const week = Array.from({ length: WEEK }, () => false);
   const minutes = (text: string): number => Number(text.slice(0, 2)) * 60 + Number(text.slice(3));
@@ -93,7 +95,7 @@ function expectedSpans(week: readonly boolean[], clocks: Int16Array): Span[] {
   return spans;
 }
 
-/** Asked every two weeks, as far as each answer reaches. */
+/** The spans that `spansFrom` returns. It looks two weeks ahead, so it is called for every two weeks. */
 function saidSpans(windows: readonly Window[]): Span[] {
   const spans: Span[] = [];
   for (let ms = FROM; ms < TO; ms += 14 * DAY_MS) {
@@ -111,21 +113,21 @@ function saidSpans(windows: readonly Window[]): Span[] {
 type Days = Window["days"];
 const window = (days: Days, start: string, end: string) => ({ days, start, end });
 const SHAPES: [string, Omit<Window, "timezone">[]][] = [
-  ["around every change of the night", [window([...DAYS], "01:30", "03:30")]],
-  ["a start that may be missing", [window(["sun"], "02:15", "05:00")]],
-  ["an end that may be missing", [window(["sun"], "00:30", "02:30")]],
-  ["only the hour that may be missing or come twice", [window(["sun", "mon"], "02:00", "03:00")]],
-  ["to midnight", [window([...DAYS], "20:00", "24:00")]],
-  ["from midnight", [window([...DAYS], "00:00", "00:30")]],
-  ["over midnight", [window(["sat", "wed"], "23:30", "00:30")]],
-  ["over the end of the week", [window(["sun"], "22:00", "04:00")]],
+  ["a nightly window around the clock change", [window([...DAYS], "01:30", "03:30")]],
+  ["a window whose start may be skipped", [window(["sun"], "02:15", "05:00")]],
+  ["a window whose end may be skipped", [window(["sun"], "00:30", "02:30")]],
+  ["a window of exactly the skipped or repeated hour", [window(["sun", "mon"], "02:00", "03:00")]],
+  ["a window that ends at midnight", [window([...DAYS], "20:00", "24:00")]],
+  ["a window that starts at midnight", [window([...DAYS], "00:00", "00:30")]],
+  ["a window across midnight", [window(["sat", "wed"], "23:30", "00:30")]],
+  ["a window across the end of the week", [window(["sun"], "22:00", "04:00")]],
   [
-    "several that overlap and touch",
+    "several windows that overlap and touch",
     [window(["sat"], "00:00", "24:00"), window(["sun"], "00:00", "02:00"), window(["sun"], "01:00", "06:00")],
   ],
 ];
 
-describe.each(ZONES)(`%s against ${source} [V28]`, (timezone) => {
+describe.each(ZONES)(`windows in %s, compared with ${source} [V28]`, (timezone) => {
   const clocks = readClocks(of(timezone));
 
   test("the zone changes its clock as often as it is known to", () => {
@@ -137,7 +139,7 @@ describe.each(ZONES)(`%s against ${source} [V28]`, (timezone) => {
     expect(changes.size).toBe(timezone === "UTC" || timezone === "Asia/Kolkata" ? 0 : 2);
   });
 
-  test.each(SHAPES)("%s", (_name, shapes) => {
+  test.each(SHAPES)("the open times match for %s", (_name, shapes) => {
     const windows = shapes.map((shape) => ({ ...shape, timezone }));
     const expected = expectedSpans(readWeek(windows), clocks);
     expect(expected.length).toBeGreaterThan(100);

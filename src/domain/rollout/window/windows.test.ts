@@ -29,7 +29,7 @@ test("without windows offers may always be made", () => {
 describe("windows by the wall clock of their zone [V28]", () => {
   test.each([
     [
-      "G1: the spring gap lies inside",
+      "G1: a window that contains the skipped hour is one hour shorter",
       window(["sun"], "01:00", "05:00"),
       "2027-03-27T12:00:00Z",
       ["2027-03-28T00:00:00.000Z", "2027-03-28T03:00:00.000Z"],
@@ -41,31 +41,31 @@ describe("windows by the wall clock of their zone [V28]", () => {
       ["2027-10-30T23:00:00.000Z", "2027-10-31T04:00:00.000Z"],
     ],
     [
-      "a start inside the gap moves to its end",
+      "a start inside the skipped hour moves to the end of that hour",
       window(["sun"], "02:30", "05:00"),
       "2027-03-27T12:00:00Z",
       ["2027-03-28T01:00:00.000Z", "2027-03-28T03:00:00.000Z"],
     ],
     [
-      "a window that the gap swallows does not open that day",
+      "a window inside the skipped hour does not open that day",
       window(["sun"], "02:00", "03:00"),
       "2027-03-27T12:00:00Z",
       ["2027-04-04T00:00:00.000Z", "2027-04-04T01:00:00.000Z"],
     ],
     [
-      "over midnight, named by the day of its start",
+      "a window across midnight belongs to the day of its start",
       window(["fri"], "22:00", "04:00", "UTC"),
       "2026-12-04T00:00:00Z",
       ["2026-12-04T22:00:00.000Z", "2026-12-05T04:00:00.000Z"],
     ],
     [
-      "over the week's end",
+      "a window can cross the end of the week",
       window(["sun"], "23:00", "01:00", "UTC"),
       "2026-12-06T12:00:00Z",
       ["2026-12-06T23:00:00.000Z", "2026-12-07T01:00:00.000Z"],
     ],
     [
-      "24:00 is an end",
+      "a window can end at 24:00",
       window(["mon"], "20:00", "24:00", "UTC"),
       "2026-12-07T00:00:00Z",
       ["2026-12-07T20:00:00.000Z", "2026-12-08T00:00:00.000Z"],
@@ -74,7 +74,7 @@ describe("windows by the wall clock of their zone [V28]", () => {
     expect(span([one], from)).toEqual(expected);
   });
 
-  test("overlapping and touching windows are one", () => {
+  test("overlapping and adjacent windows are merged", () => {
     const windows = [
       window(ALL, "10:00", "12:00", "UTC"),
       window(ALL, "12:00", "13:00", "UTC"),

@@ -9,11 +9,11 @@ import type { Window } from "../policy.ts";
 export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as const;
 const MINUTE_MS = 60_000;
 export const DAY_MS = 86_400_000;
-/** A window that opens once a week opens within eight days, also when a gap swallowed one opening. */
+/** Long enough to find the next opening of a weekly window, even if a clock change skips one. */
 const LOOK_AHEAD_DAYS = 15;
 /** A window that opened yesterday may close today, at a different UTC offset. */
 const LOOK_BACK_DAYS = 2;
-/** Far closer together than a zone changes its offset. */
+/** The interval at which a zone's offset is sampled. It is far shorter than the time between two clock changes. */
 const STEP_MS = DAY_MS / 2;
 
 export type WindowState = { open: true; closesMs: number | null } | { open: false; opensMs: number | null };
@@ -31,7 +31,7 @@ export type WindowDay = {
   stretches: readonly Stretch[];
 };
 
-/** Whether offers may be made at `nowMs`, and when that changes. No windows: always. */
+/** Whether offers may be made at `nowMs`, and when that changes. Without windows, offers are always allowed. */
 export function windowsAt(windows: readonly Window[], nowMs: number): WindowState {
   if (windows.length === 0) return { open: true, closesMs: null };
   const [first] = spansFrom(windows, nowMs);
@@ -39,7 +39,7 @@ export function windowsAt(windows: readonly Window[], nowMs: number): WindowStat
   return first.fromMs <= nowMs ? { open: true, closesMs: first.toMs } : { open: false, opensMs: first.fromMs };
 }
 
-/** The times in which any of them is open, merged: the present one and those that begin within two weeks, in order. */
+/** The merged spans in which any window is open: the current one and those that begin within two weeks, in order. */
 export const spansFrom = (windows: readonly Window[], nowMs: number): Span[] =>
   merge(windows.flatMap((window) => windowDays(window, nowMs).flatMap(({ spans }) => spans))).filter(
     ({ toMs }) => toMs > nowMs,
@@ -76,7 +76,7 @@ function instantsOf(clock: Span, stretches: readonly Stretch[]): Span[] {
   return merge(spans);
 }
 
-/** The offsets of a zone around `nowMs`, further than any window looks. */
+/** The UTC offsets of a zone around `nowMs`, for a period that covers all days of `windowDays`. */
 function stretchesOf(timezone: string, nowMs: number): Stretch[] {
   const zone = IANAZone.create(timezone);
   const endMs = nowMs + (LOOK_AHEAD_DAYS + 3) * DAY_MS;
@@ -99,7 +99,7 @@ function stretchesOf(timezone: string, nowMs: number): Stretch[] {
 
 const offsetAt = (zone: IANAZone, ms: number): number => zone.offset(ms) * MINUTE_MS;
 
-/** The first instant of the offset that holds at `high`. */
+/** The first instant of the offset that applies at `high`. */
 function changeBetween(zone: IANAZone, low: number, high: number): number {
   const after = offsetAt(zone, high);
   let [before, since] = [low, high];
