@@ -5,6 +5,7 @@ import { failure } from "../domain/errors.ts";
 import { createAppTokens } from "../git/host/github-app.ts";
 import { createStatusClient, type StatusClient } from "../git/host/statuses.ts";
 import { createGitRemote, type GitRemote } from "../git/remote.ts";
+import type { GitCredentials } from "../git/settings.ts";
 import { secretOf } from "./secrets.ts";
 
 export const cloneDirOf = ({ gitops, artifacts }: ServerSettings): string =>
@@ -16,25 +17,29 @@ export const cloneDirOf = ({ gitops, artifacts }: ServerSettings): string =>
 const refuse = (): Promise<never> => Promise.reject(failure("sync_failed", { message: "gitops.url is not set" }));
 const NO_REMOTE: GitRemote = { fetchHead: refuse, readRevision: refuse, readHistory: refuse, readTree: refuse };
 
+export const credentialsOf = ({
+  token,
+  githubApp,
+  sshKeyFile,
+  knownHostsFile,
+}: ServerSettings["gitops"]["credentials"] = {}): GitCredentials => ({
+  token: token && (() => secretOf(token)),
+  ...(githubApp && createAppTokens(githubApp, { contents: "read" }, { secretOf, now: () => new Date() })),
+  sshKeyFile,
+  knownHostsFile,
+});
+
 export function remoteOf(settings: ServerSettings, cloneDir = cloneDirOf(settings)): GitRemote {
   const { gitops } = settings;
   const { url, credentials } = gitops;
   if (url === undefined) return NO_REMOTE;
-  const { token, githubApp } = credentials ?? {};
   return createGitRemote({
     url,
     branch: gitops.branch,
     path: gitops.path,
     timeoutMs: gitops.timeoutMs,
     cloneDir,
-    ...(credentials && {
-      credentials: {
-        token: token && (() => secretOf(token)),
-        ...(githubApp && createAppTokens(githubApp, { contents: "read" }, { secretOf, now: () => new Date() })),
-        sshKeyFile: credentials.sshKeyFile,
-        knownHostsFile: credentials.knownHostsFile,
-      },
-    }),
+    ...(credentials && { credentials: credentialsOf(credentials) }),
   });
 }
 

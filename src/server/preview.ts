@@ -16,7 +16,8 @@ import { issueAccess } from "../domain/teams/issue-visibility.ts";
 import type { Pool } from "../store/database.ts";
 import { readCommit, readGitopsState, readIssues, readSnapshot } from "../store/gitops/gitops.ts";
 import { ownBuildsOf } from "../domain/gitops/checks/check-upstream.ts";
-import { secretOf } from "./secrets.ts";
+import type { GitCredentials } from "../git/settings.ts";
+import { credentialsOf } from "./git-remote.ts";
 
 type PreviewSettings = Pick<ServerSettings, "gitops" | "executors"> &
   Partial<Pick<ServerSettings, "artifacts" | "analysis" | "ownership">>;
@@ -28,6 +29,7 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
   const { gitops, executors, artifacts, ownership } = settings;
   const ownBuilds = artifacts === undefined ? [] : ownBuildsOf(artifacts);
   const providers = settings.analysis?.providers.map(({ name }) => name) ?? [];
+  const credentials = credentialsOf(gitops.credentials);
   const limits: Limits = {
     maxFiles: gitops.maxFiles,
     maxYamlBytes: gitops.maxYamlBytes,
@@ -63,7 +65,7 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
           ? await readCommit(pool, revision)
           : undefined;
       if (known !== undefined) return { commit: revision ?? null, issues: [], objects: known };
-      const read = await readRemote(settings, limits, revision ?? gitops.branch);
+      const read = await readRemote(settings, credentials, limits, revision ?? gitops.branch);
       return validateFiles(read.files, read.commit, visible);
     },
     readApplied: async () => {
@@ -83,14 +85,9 @@ const isRepositoryRoot = ({ teams }: Ownership, base: string, files: readonly Re
   );
 
 /** Fetches into a temporary folder, because only the worker may use the sync's clone. */
-async function readRemote({ gitops }: PreviewSettings, limits: Limits, ref: string) {
+async function readRemote({ gitops }: PreviewSettings, credentials: GitCredentials, limits: Limits, ref: string) {
   if (gitops.url === undefined) throw failure("git_not_configured", undefined);
-  const { token, sshKeyFile, knownHostsFile } = gitops.credentials ?? {};
-  const remote = {
-    url: gitops.url,
-    timeoutMs: gitops.timeoutMs,
-    credentials: { token: token && (() => secretOf(token)), sshKeyFile, knownHostsFile },
-  };
+  const remote = { url: gitops.url, timeoutMs: gitops.timeoutMs, credentials };
   try {
     const revisions = await fetchRevisions(remote, { kind: "ref", ref });
     try {

@@ -26,7 +26,7 @@ export function welcomeText({ layout, url, certificateExpires, link, hasGit, isC
     ...(certificateExpires === undefined
       ? []
       : [
-          `Its certificate is signed by ${layout.ca}. Restart before ${certificateExpires.toISOString().slice(0, 10)} to renew it.`,
+          `Its certificate is signed by ${layout.ca}. It is renewed automatically before ${certificateExpires.toISOString().slice(0, 10)}.`,
         ]),
     "",
     ...(link === undefined

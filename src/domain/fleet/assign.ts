@@ -90,7 +90,7 @@ function entriesOf(snapshot: Objects): Map<string, Listed> {
   return entries;
 }
 
-/** Host names are case-insensitive, for ASCII letters only. */
+/** Host names are case-insensitive. */
 const fold = (host: string): string => host.toLowerCase();
 
 /** A pinned entry applies to one agent or credential; an unpinned one to any agent with the host name. */

@@ -55,6 +55,7 @@ test("rollouts finish while no status can be posted, and the final statuses arri
   const head = await commit("0.160.0");
   const [worker, api] = await Promise.all([it.start("worker"), it.start("api")]);
   await poll(shown).toEqual({ [head]: "No rollout needed" });
+  await poll(async () => (await myrctl(["plan", "--no-forecast"], it.env)).code).toBe(0);
   await it.simulate(2, () => undefined);
   await poll(() => column("select 1 from agents where link = 'linked' and kind = 'updater'")).toHaveLength(2);
   await poll(() => column("select phase from attempts")).toEqual(["succeeded", "succeeded"]);
