@@ -61,7 +61,7 @@ const numbers = (stream: Stream): unknown[] => changes(stream).map(({ data }) =>
 const emit = (k: number, topic = "rollout:demo/1") => appendEvent(api.database.pool, topic, { k });
 
 describe("the event stream", () => {
-  it("begins with the server's time, then says what changes, with an id to resume from", async () => {
+  it("starts with the server's time, then sends each change with an ID to resume from", async () => {
     const stream = await open();
     expect(stream.status).toBe(200);
     await expect
@@ -77,7 +77,7 @@ describe("the event stream", () => {
   it.each([
     ["header", (id: string) => open({ "last-event-id": id })],
     ["query", (id: string) => open({}, `?lastEventId=${id}`)],
-  ])("resumes after the id in the %s: nothing missed, nothing twice", async (_where, resume) => {
+  ])("resumes after the ID in the %s, without losing or repeating events", async (_where, resume) => {
     const first = await open();
     await emit(10);
     await expect.poll(() => numbers(first)).toEqual([10]);
@@ -93,7 +93,7 @@ describe("the event stream", () => {
     second.close();
   });
 
-  it("misses no event of a transaction that ends after a younger one", async () => {
+  it("delivers the event of a transaction that commits after a later one", async () => {
     const stream = await open();
     let release: () => void = () => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
@@ -113,7 +113,7 @@ describe("the event stream", () => {
     stream.close();
   });
 
-  it("says reset when the id is too old, and goes on from now", async () => {
+  it("sends a reset event if the ID is too old, and continues with new events", async () => {
     const first = await open();
     await emit(30);
     await expect.poll(() => numbers(first)).toEqual([30]);
@@ -131,7 +131,7 @@ describe("the event stream", () => {
     expect((await open({ "last-event-id": "yesterday" })).status).toBe(400);
   });
 
-  it("says once a second that agents changed, however many reports there are", async () => {
+  it("coalesces agent changes into one event per second", async () => {
     const stream = await open();
     // One transaction, so that they arrive together on any machine. PostgreSQL would merge equal payloads.
     await transaction(api.database.pool, async (tx) => {
@@ -142,7 +142,7 @@ describe("the event stream", () => {
     stream.close();
   });
 
-  it("says that the state of Git changed, whoever changed it", async () => {
+  it("sends an event when the Git state changes in the database", async () => {
     const stream = await open();
     await api.database.pool.query("update gitops_state set state = 'error', error_message = 'x', checked_at = now()");
     await expect
@@ -169,7 +169,7 @@ describe("the event stream", () => {
     stream.close();
   });
 
-  it("delivers a burst whole and in order to every reader", async () => {
+  it("delivers all events of a burst to every reader in the same order", async () => {
     const streams = await Promise.all([open(), open(), open()]);
     await Promise.all(Array.from({ length: 700 }, (_, k) => emit(1_000 + k)));
     for (const stream of streams) {
@@ -191,7 +191,7 @@ describe("the event stream", () => {
     stream.close();
   });
 
-  it("ends with the server", async () => {
+  it("ends when the server closes", async () => {
     const stream = await open();
     await api.app.close();
     await stream.ended;

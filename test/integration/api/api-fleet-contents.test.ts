@@ -66,7 +66,7 @@ it("does not blame the version for a blocked configuration", async () => {
 describe("pipelines", () => {
   const pipelinesOf = (k: number) => read<typeof schemas.fleetPipelines>(`/gateway/pipelines?agent=${gatewayHost(k)}`);
 
-  it("come from the applied configuration, with lines that fit the masked text", async () => {
+  it("come from the applied configuration, with line numbers that match the masked YAML", async () => {
     const { source, yaml, components, pipelines } = await pipelinesOf(2);
     expect(source).toBe("applied");
     expect(yaml).not.toContain(SECRET);
@@ -79,7 +79,7 @@ describe("pipelines", () => {
       "      x-team: [masked]",
     ]);
   });
-  it("come from the desired configuration if none is applied, and say so", async () => {
+  it("come from the desired configuration if none is applied, and name that source", async () => {
     expect(await pipelinesOf(5)).toMatchObject({ source: "desired", yaml: expect.stringContaining("new.example.com") });
     expect(await read(`/demo/pipelines?agent=${HOSTS.edge}`)).toMatchObject({ yaml: null, pipelines: [] });
   });
@@ -126,7 +126,7 @@ describe("the version history", () => {
     await recordVersions(pool, daysAgo(1));
     expect(await rowsOf("demo")).toEqual([{ "0.162.0": 2 }, {}]);
   });
-  it("is thinned when it is long", async () => {
+  it("is downsampled when it is long", async () => {
     await query(
       `insert into version_history select 'prod', now() - k * interval '1 minute', jsonb_build_object('0.162.0', k)
          from generate_series(1, 3000) k`,

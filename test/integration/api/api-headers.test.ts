@@ -14,19 +14,19 @@ beforeEach(() => {
 
 const ANSWERS = [
   ["the page", "GET", "/", 200],
-  ["a page that is not there", "GET", "/no-such-page", 404],
-  ["an address that is none", "GET", "/%ZZ", 400],
+  ["an unknown page", "GET", "/no-such-page", 404],
+  ["a malformed URL", "GET", "/%ZZ", 400],
   ["health", "GET", "/healthz", 200],
-  ["the description", "GET", "/api/v1/openapi.json", 200],
+  ["the OpenAPI document", "GET", "/api/v1/openapi.json", 200],
   ["the API, without a credential", "GET", "/api/v1/agents", 401],
   ["the API", "GET", "/api/v1/me", 200],
   ["the API, without the role", "GET", "/api/v1/tokens/api", 403],
-  ["the API, of what is not there", "GET", "/api/v1/no-such", 404],
-  ["the API, of what cannot be", "POST", "/api/v1/rollouts/demo/x/pause", 400],
+  ["an unknown API route", "GET", "/api/v1/no-such", 404],
+  ["an invalid API request", "POST", "/api/v1/rollouts/demo/x/pause", 400],
   ["sign-in", "GET", "/login/oidc", 404],
-  ["a method that is none", "TRACE", "/api/v1/me", 404],
+  ["an unsupported method", "TRACE", "/api/v1/me", 404],
 ] as const;
-describe.each(ANSWERS)("the answer of %s", (_what, method, url, status) => {
+describe.each(ANSWERS)("the response for %s", (_what, method, url, status) => {
   it("forbids framing, inline scripts, referrers and content sniffing", async () => {
     const open = status === 401 || !url.startsWith("/api/v1");
     const answer = await api.app.inject({
@@ -80,7 +80,7 @@ describe("an event stream", () => {
 });
 
 describe("the rate limit", () => {
-  // few, so that a slow machine sends them within the minute that they are counted for
+  // A low limit, so that a slow machine reaches it within the one-minute window.
   const MANY = 20;
   let limited: TestApi;
   beforeAll(async () => {
@@ -102,7 +102,7 @@ describe("the rate limit", () => {
     expect((await limited.app.inject({ method: "POST", url: "/api/v1/freezes", ...freeze })).statusCode).toBe(200);
     expect((await call("POST", "/api/v1/freezes/lift", "operator")).statusCode).toBe(429);
     expect((await call("GET", "/api/v1/me", "operator")).statusCode).toBe(200);
-    // who may not pause is refused, audited, and counted
+    // A pause request from a user without the role is not exempt: it counts toward the limit.
     for (let n = 0; n < MANY; n++) await call("POST", "/api/v1/rollouts/demo/1/pause", "viewer");
     expect((await call("POST", "/api/v1/rollouts/demo/1/pause", "viewer")).statusCode).toBe(429);
     expect((await call("POST", "/api/v1/rollouts/demo/1/approve", "admin")).statusCode).toBe(200);

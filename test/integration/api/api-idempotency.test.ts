@@ -8,7 +8,7 @@ import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 
 const start = new Date("2026-11-29T02:14:07.123Z");
 let api: TestApi;
-/** How often the slow route was done, and what it waits for. */
+/** How many times the test routes ran to completion. */
 let done = 0;
 let begun: () => void = () => undefined;
 let barrier: Promise<void> = Promise.resolve();
@@ -53,8 +53,8 @@ const newToken = (key: string, name: string) =>
 const count = async (sql: string) =>
   (await api.database.pool.query<{ n: bigint }>(`select count(*) as n from ${sql}`)).rows[0]?.n;
 
-describe("the same key and request", () => {
-  it("get the same answer, secret included, and nothing is done again", async () => {
+describe("requests with the same idempotency key and content", () => {
+  it("get the same response, including its secret, and run only once", async () => {
     const key = randomUUID();
     const first = await newToken(key, "once");
     const again = await newToken(key, "once");
@@ -73,7 +73,7 @@ describe("the same key and request", () => {
     for (const { statusCode } of answers) expect([201, 409]).toContain(statusCode);
     expect((await post({ key, payload: { n: 1 } })).json()).toEqual({ done: 1 });
   });
-  it("also where the answer is empty", async () => {
+  it("run once even if the response has no body", async () => {
     const headers = { ...api.as.admin, "idempotency-key": randomUUID() };
     const call = () => api.app.inject({ method: "DELETE", url: "/api/v1/nothing-to-say", headers });
     expect([(await call()).statusCode, (await call()).statusCode, done]).toEqual([204, 204, 1]);
@@ -90,12 +90,12 @@ describe("the same key and request", () => {
   });
 });
 
-describe("the same key and another request", () => {
+describe("different requests with the same idempotency key", () => {
   it.each<[string, Call]>([
     ["body", { payload: { n: 2 } }],
     ["path", { payload: { n: 1 }, url: "/api/v1/tokens/api" }],
     ["query", { payload: { n: 1 }, url: "/api/v1/slow?x=1" }],
-  ])("of another %s are refused, and nothing is done", async (_what, other) => {
+  ])("are refused and not run if the %s differs", async (_what, other) => {
     const key = randomUUID();
     await post({ key, payload: { n: 1 } });
     const answer = await post({ key, ...other });
@@ -109,8 +109,8 @@ describe("the same key and another request", () => {
   });
 });
 
-describe("while the first is being answered", () => {
-  it("others are told to wait, on every replica, and get its answer afterwards [P5]", async () => {
+describe("while the first request with a key is in progress", () => {
+  it("a repeat on another replica gets 409, and later the first response [P5]", async () => {
     const world = { database: api.database, controls: { control: () => Promise.reject(new Error("not asked")) } };
     const other = await createTestApi({ guarded: slow, world, tokens: false, now: () => api.clock.now });
     try {
@@ -196,7 +196,7 @@ describe("the stored response", () => {
       "insert into idempotent_calls (principal, key_hash, request_hash, at, status) values ('old', 'x', '', $1, 200)",
       [new Date(start.getTime() - KEPT_MS - 1)],
     );
-    // one in 64 clears up: by its hash
+    // One claim in 64, selected by its key hash, also prunes old rows. This hash is one of those.
     const call = { principal: "busy", keyHash: Buffer.alloc(32, 1) };
     await claimCall(pool, call, hashSecret("r"), start, true);
     expect(await count("idempotent_calls where principal = 'busy'")).toBeLessThanOrEqual(10_002n);

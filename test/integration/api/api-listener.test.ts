@@ -25,7 +25,7 @@ import { ownServices } from "../../support/own-services.ts";
 
 const COLLECTOR = 0x7807n;
 const MIB = 1024 ** 2;
-/** Of refused credentials that one address may show in a minute. */
+/** The number of failed authentications allowed per address and minute. */
 const PATIENCE = 60;
 type Api = { url: string; opamp: string; log: () => Promise<string>; program: Program };
 
@@ -77,7 +77,7 @@ async function startApi(name: string, server: object): Promise<Api> {
     gitops: { url: `file://${join(folder, "none.git")}` },
     artifacts: { trustedRootFile, stagingDir: join(folder, "staging") },
     depots: { controlTokenFile: key, readTokenFile: key },
-    // nobody listens there
+    // Nothing listens on the issuer's port.
     auth: { oidc: { issuer: "http://127.0.0.1:1", clientId: "c", clientSecretFile: key, roles: { viewer: ["*"] } } },
     telemetry: { metricsListen: "127.0.0.1:0" },
   };
@@ -103,7 +103,7 @@ const ask = (url: string, { method = "GET", headers = {}, body, cert, key }: Ask
     asked.on("error", reject).end(body);
   });
 
-/** The status of an upgrade. */
+/** Attempts a WebSocket upgrade and returns its HTTP status. */
 function knock(url: string, headers: Record<string, string>, shown: Partial<Issued> = {}): Promise<number> {
   const socket = new WebSocket(url.replace(/^http/, "ws"), { headers, ca: authority.ca, ...shown });
   return upgradeStatus(socket);
@@ -147,7 +147,7 @@ it("serves HTTP, database and Temporal metrics on a separate listener", async ()
 });
 
 describe("with an unreachable identity provider", () => {
-  it("starts, and says what is wrong when somebody signs in", async () => {
+  it("the server starts, and reports the problem at sign-in", async () => {
     const ways = await ask(`${proxied.url}/api/v1/sign-in`);
     expect(JSON.parse(ways.text)).toEqual({ oidc: { url: "/login/oidc" }, apiTokens: true });
     const { status, text } = await ask(`${proxied.url}/login/oidc`);
@@ -223,23 +223,23 @@ describe("plain, behind a proxy", () => {
     }
   });
   it.each([
-    ["a large message of an agent, where other routes take a MiB", 200, () => message(2 * MIB), {}],
-    ["the same, packed", 200, () => gzipSync(message(2 * MIB)), { "content-encoding": "gzip" }],
-    ["one that is too large", 413, () => new Uint8Array(17 * MIB), {}],
+    ["a message above the 1 MiB limit of other routes", 200, () => message(2 * MIB), {}],
+    ["a large gzipped message", 200, () => gzipSync(message(2 * MIB)), { "content-encoding": "gzip" }],
+    ["a message of 17 MiB", 413, () => new Uint8Array(17 * MIB), {}],
     [
-      "one that is too large when unpacked",
+      "a message that decompresses to 17 MiB",
       413,
       () => gzipSync(new Uint8Array(17 * MIB)),
       { "content-encoding": "gzip" },
     ],
-    ["one that is not gzip", 400, () => message(), { "content-encoding": "gzip" }],
-    ["another encoding", 415, () => message(), { "content-encoding": "br" }],
+    ["a message wrongly declared as gzip", 400, () => message(), { "content-encoding": "gzip" }],
+    ["an unsupported encoding", 415, () => message(), { "content-encoding": "br" }],
     ["JSON", 415, () => Buffer.from("{}"), { "content-type": "application/json" }],
     ["an unknown token", 401, () => message(), bearer("wrong")],
-  ] as const)("%s: %i", async (_, status, body, headers) => {
+  ] as const)("the OpAMP endpoint answers %s with %i", async (_, status, body, headers) => {
     const answer = await post(proxied.opamp, body(), { ...bearer(token), ...headers });
     expect(answer.status).toBe(status);
-    // Always a message that a client of the protocol can read.
+    // Even an error response is a message that an OpAMP client can decode.
     expect(answer.headers["content-type"]).toBe("application/x-protobuf");
     expect(answer.message).toBeDefined();
   });
@@ -263,20 +263,20 @@ describe("plain, behind a proxy", () => {
     ["plain HTTP", "203.0.113.3", "203.0.113.4"],
   ] as const)("throttles failed authentication at %s by the forwarded address", async (door, bad, other) => {
     const try_ = doors[door];
-    // What it writes itself stands before what the proxies add, and changes nothing.
+    // Addresses that the client adds come before those that the proxies append, and are ignored.
     const via = (i: number) => (i % 2 === 0 ? `192.0.2.${i}, ${bad}` : `198.51.100.${i}, ${bad}, 10.1.2.3`);
     expect(await refusalsUntil429((i) => try_(via(i)))).toBeGreaterThanOrEqual(PATIENCE);
     expect(await try_(`${bad}, ${other}`)).toBe(401);
     const log = await proxied.log();
     expect(log).toContain(`"address":"${bad}"`);
     expect(log).not.toContain("198.51.100.");
-    // A good credential from there is not shut out.
+    // A valid credential from the throttled address is still accepted.
     expect(await knock(proxied.opamp, { ...bearer(token), "x-forwarded-for": bad })).toBe(101);
   });
   it.each([
     ["headers that are too large", `GET /healthz HTTP/1.1\r\nHost: x\r\nX-Large: ${"x".repeat(20_000)}\r\n\r\n`, 431],
-    ["what is no HTTP", "GARBAGE\r\n\r\n", 400],
-  ])("%s are answered with a problem too, and the connection ends", async (_, sent, status) => {
+    ["bytes that are not HTTP", "GARBAGE\r\n\r\n", 400],
+  ])("%s get a problem document, and the connection is closed", async (_, sent, status) => {
     const socket = connect(Number(new URL(proxied.url).port), "127.0.0.1");
     let text = "";
     socket.setEncoding("utf8").on("data", (part: string) => (text += part));

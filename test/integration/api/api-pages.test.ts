@@ -1,4 +1,4 @@
-/** What overview, search, Git and fleet pages read. */
+/** The API routes behind the overview, search, Git and fleet pages. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { z } from "zod";
 import type { appliedCommits, gitopsIssues } from "../../../src/domain/api-schemas/gitops.ts";
@@ -90,7 +90,7 @@ describe("search", () => {
     ["%", []],
     ["_", []],
     ["\\", []],
-  ])("finds %s", async (q, found) => {
+  ])("returns the expected matches for %s", async (q, found) => {
     expect(await find(q)).toMatchObject({ found, more: [] });
   });
   it("ranks prefixes before substrings, limits results, and flags truncation", async () => {
@@ -99,13 +99,16 @@ describe("search", () => {
     expect((await find("000099")).titles).toEqual(["us-web-000099"]);
     expect((await find("EDGE-1")).found).toEqual([`host ${HOSTS.edge}`, `host ${HOSTS.edgeUpdater}`]);
   });
-  it.each(["?q=", "?q=%20", "", "?q=a&limit=51", `?q=${"x".repeat(201)}`])("refuses %s", async (query) => {
-    expect((await ask(`/search${query}`)).statusCode).toBe(400);
-  });
+  it.each(["?q=", "?q=%20", "", "?q=a&limit=51", `?q=${"x".repeat(201)}`])(
+    "refuses the query string %s",
+    async (query) => {
+      expect((await ask(`/search${query}`)).statusCode).toBe(400);
+    },
+  );
 });
 
-describe("issues of Git", () => {
-  it("have their lines, are filtered and paged, and facets count all of them", async () => {
+describe("Git validation issues", () => {
+  it("include source excerpts and facet counts, and can be filtered and paged", async () => {
     const issue = (n: number, severity: "error" | "warning") => ({
       code: "unknown_field" as const,
       severity,
@@ -134,7 +137,7 @@ describe("issues of Git", () => {
   });
 });
 
-describe("commits of Git", () => {
+describe("Git commits", () => {
   it("that were applied are paged newest first; the status names the head's author", async () => {
     const { pool } = api.database;
     await pool.query(
@@ -153,7 +156,7 @@ describe("commits of Git", () => {
   });
 });
 
-describe("objects of Git", () => {
+describe("Git objects", () => {
   it("are listed with commit, file and line, and counted by kind", async () => {
     const it = await read<z.output<typeof gitObjects>>("/gitops/objects?kind=Fleet");
     expect(it).toMatchObject({
@@ -180,7 +183,7 @@ describe("objects of Git", () => {
     expect(blueprint.json()).toMatchObject({ usedBy: [{ kind: "Fleet", name: "demo" }] });
     expect(blueprint.body).not.toContain("planted-git-secret");
   });
-  it.each(["/gitops/objects/Fleet/none", "/gitops/objects/Executor/demo"])("%s does not exist", async (url) => {
+  it.each(["/gitops/objects/Fleet/none", "/gitops/objects/Executor/demo"])("answer 404 for %s", async (url) => {
     expect((await ask(url)).statusCode).toBe(404);
   });
   it.each(["/gitops/objects/Nonsense/demo", "/gitops/objects?kind=fleet", "/gitops/objects?cursor=x"])(
@@ -192,7 +195,7 @@ describe("objects of Git", () => {
 });
 
 describe("a fleet", () => {
-  it("says which configurations are in use, who is offline and who drifted", async () => {
+  it("reports the configurations in use, and counts offline and drifted hosts", async () => {
     const { pool } = api.database;
     const hash = Buffer.alloc(32, 1);
     await pool.query("insert into configs (hash, body) values ($1, 'receivers: {}\n')", [hash]);
@@ -212,7 +215,7 @@ describe("a fleet", () => {
       ]),
     });
   });
-  it("is rendered for one agent beside what runs there", async () => {
+  it("is rendered for one agent and compared with its running configuration", async () => {
     const it = await read<z.output<typeof renderPreview>>("/fleets/demo/render?agent=EDGE-1");
     expect(it).toMatchObject({
       agent: { uid: HOSTS.edge, hostName: "edge-1", fleet: "demo" },
@@ -224,7 +227,7 @@ describe("a fleet", () => {
     expect(it.diff).toContain("-receivers: {}");
     expect([it.added > 0, it.removed]).toEqual([true, 1]);
   });
-  it("says why a side is missing", async () => {
+  it("explains why a render preview has nothing to compare with", async () => {
     expect(await read("/fleets/demo/render?agent=core-1")).toMatchObject({
       against: { yaml: null, note: mentioning("core-1") },
       diff: null,
@@ -254,7 +257,7 @@ describe("the audit log", () => {
     expect((await read<{ items: unknown[] }>(`/audit?from=${last}`)).items).toHaveLength(1);
     expect((await ask("/audit?from=yesterday")).statusCode).toBe(400);
   });
-  it("is exported as lines, oldest first, each with the hash that the next one names", async () => {
+  it("is exported as NDJSON, oldest first, with an unbroken hash chain", async () => {
     const answer = await ask("/audit/export");
     expect(answer.headers["content-type"]).toBe("application/x-ndjson");
     const rows = answer.body
@@ -267,7 +270,7 @@ describe("the audit log", () => {
 });
 
 describe("the list of rollouts", () => {
-  it("is paged without a gap where one plan made many in the same moment", async () => {
+  it("is paged without gaps when many rollouts have the same creation time", async () => {
     const { pool } = api.database;
     await pool.query(
       `insert into rollouts (fleet, n, kind, wanted_key, commit, state, policy, created_at)
@@ -295,14 +298,14 @@ describe("every list", () => {
       expect(answer.json<{ detail: string }>().detail).toEqual(mentioning("lmit"));
     },
   );
-  it("says which parameter was meant", async () => {
+  it("suggests the name of a misspelled parameter, and names a repeated one", async () => {
     const { detail } = (await ask("/agents?helthy=true")).json<{ detail: string }>();
     expect(detail).toEqual(mentioning("healthy"));
     const twice = (await ask("/agents?host=a&host=b")).json<{ detail: string }>();
     expect(twice.detail).toEqual(mentioning("host", 2));
   });
   it.each(["/agents?host=%00", "/agents?host=a%00b", "/fleets/%00", "/search?q=%00", "/agents?host=%ff%fe"])(
-    "answers %s with 400, and asks no database",
+    "rejects the invalid characters in %s with 400",
     async (url) => {
       expect((await ask(url)).statusCode).toBe(400);
     },

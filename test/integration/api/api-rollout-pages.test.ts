@@ -1,4 +1,4 @@
-/** What the page of a rollout reads: every number on it has its rows, and the rows add up to it. */
+/** The API routes behind a rollout's page. Every count on the page must match the rows that are listed for it. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { z } from "zod";
 import type { rolloutDetail } from "../../../src/domain/api-schemas/rollout.ts";
@@ -53,7 +53,7 @@ describe("compact target rows", () => {
     expect((await rows("?failure=true")).rows).toHaveLength(it.failures);
     expect(all.facets).toMatchObject({ offline: it.offline, failure: it.failures });
   });
-  it("have facets that leave their own filter out", async () => {
+  it("have facet counts that apply every filter except the facet's own", async () => {
     const { facets, matching, rows: found } = await rows("?phase=failed,rolled_back&wave=0&class=preflight");
     expect(matching).toBe(found.length);
     expect(facets.phase).toEqual([{ value: "failed", count: found.length }]);
@@ -81,7 +81,7 @@ describe("compact target rows", () => {
     expect(back.rows[0]?.[0]).toBe(id);
   });
   it.each(["?phase=gone", "?phase=", "?wave=x", "?wave=1&wave=2", "?cursor=-1", "?limit=0", "?nonsense=1"])(
-    "refuse %s",
+    "refuse the query string %s",
     async (query) => {
       const url = `/api/v1/rollouts/demo/1/rows${query}`;
       expect((await api.app.inject({ url, headers: api.as.viewer })).statusCode).toBe(400);
@@ -127,7 +127,7 @@ describe("failures", () => {
 });
 
 describe("controls", () => {
-  it("say what they would do in numbers of hosts", async () => {
+  it("describe their effect with host counts", async () => {
     const { controls, inFlight, waves } = await detail();
     const says = new Map(controls.map(({ name, effect }) => [name, effect]));
     const hosts = { notBegun: 120, inFlight: 60, done: 90, noWayBack: 0 };
@@ -173,7 +173,7 @@ describe("a rollout", () => {
 });
 
 describe("state", () => {
-  it("shows since when, by whom, whom it waits for, and an increasing revision", async () => {
+  it("shows when and by whom it was changed, what it waits for, and an increasing revision", async () => {
     const { pool } = api.database;
     const before = await detail();
     expect(before).toMatchObject({ by: null, waitsFor: "person" });
@@ -221,7 +221,7 @@ describe("the log", () => {
       "us-web-000297 failed (no_data): silent since health_wait began",
     ]);
   });
-  it("is paged without a gap or a repetition, whatever happened in the same moment", async () => {
+  it("is paged without gaps or duplicates, even if entries have the same time", async () => {
     const whole = (await log("?kinds=state,hold,wave,control,host&limit=500")).items;
     const seen: unknown[] = [];
     let next: string | null = "";
@@ -262,7 +262,7 @@ describe("the next wave", () => {
 });
 
 describe("ten thousand targets", () => {
-  it("are one answer of at most a megabyte, and can be searched", async () => {
+  it("fit in one response of at most 1 MB, and can be searched", async () => {
     const { pool } = api.database;
     await pool.query(
       "delete from attempts; delete from targets; delete from waves; delete from rollouts; delete from agents",

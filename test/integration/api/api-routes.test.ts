@@ -20,7 +20,7 @@ const get = async (url: string) => {
 };
 
 describe("agents", () => {
-  it("are listed with what they report, should have and are linked to", async () => {
+  it("are listed with their reported state, desired state and linked updater", async () => {
     const { status, body } = await get("/api/v1/agents?kind=collector");
     expect(status).toBe(200);
     expect(body).toMatchObject({
@@ -75,7 +75,7 @@ describe("agents", () => {
     ["view=drifted", []],
     ["perHost=true", [HOSTS.core, HOSTS.edge]],
     ["perHost=false", [HOSTS.core, HOSTS.edge, HOSTS.edgeUpdater]],
-  ])("filtered by %s", async (query, uids) => {
+  ])("can be filtered by %s", async (query, uids) => {
     const { body } = await get(`/api/v1/agents?${query}`);
     expect(body["matching"]).toBe(uids.length);
     expect((body["items"] as { uid: string }[]).map(({ uid }) => uid)).toEqual(uids);
@@ -95,11 +95,11 @@ describe("agents", () => {
     });
     expect((await get(`/api/v1/agents/${HOSTS.core}`)).body).not.toHaveProperty("related");
   });
-  it("masks what looks like a secret among the attributes of one", async () => {
+  it("have attributes that look like secrets masked", async () => {
     const { body } = await get(`/api/v1/agents/${HOSTS.edge}`);
     expect(body["attributes"]).toEqual({ site: "fra", "deploy.token": "[masked]" });
   });
-  it("explains why an agent has what it has", async () => {
+  it("have an explanation of their version and configuration", async () => {
     const { body } = await get(`/api/v1/agents/${HOSTS.core}/explain`);
     expect(body).toMatchObject({
       verdict: "waiting",
@@ -213,7 +213,7 @@ describe("rollouts", () => {
       { name: "abort", allowed: true, needsReason: true },
     ]);
   });
-  it("list their targets with phase, since and why", async () => {
+  it("list their targets with the phase and the reason for a wait", async () => {
     const { body } = await get("/api/v1/rollouts/demo/1/targets?limit=1");
     expect(body).toMatchObject({ next: "0", items: [{ hostName: "edge-1", phase: "succeeded", runs: "0.162.0" }] });
     const rest = await get("/api/v1/rollouts/demo/1/targets?phase=pending&cursor=0");
@@ -341,7 +341,7 @@ describe("deleting an agent", () => {
     await api.database.pool.query("update agents set connected = true where uid = $1", [HOSTS.core]);
     expect((await remove(HOSTS.core, { reason: "old" })).json()).toMatchObject({ code: "control_conflict" });
   });
-  it("forgets it and is audited with the reason", async () => {
+  it("removes the agent, and is audited with the reason", async () => {
     const force = { reason: "scrapped", force: true };
     expect((await remove(HOSTS.core, force)).json()).toEqual({ uid: HOSTS.core, hostName: "core-1" });
     expect((await get(`/api/v1/agents/${HOSTS.core}`)).status).toBe(404);
@@ -364,18 +364,18 @@ describe("deleting an agent", () => {
   });
 });
 
-describe("every answer", () => {
+describe("every response", () => {
   it("that can change has an ETag, and is 304 when that matches", async () => {
     const first = await get("/api/v1/fleets");
     const etag = String(first.headers["etag"]);
     const again = await api.app.inject({ url: "/api/v1/fleets", headers: { ...api.as.viewer, "if-none-match": etag } });
     expect([again.statusCode, again.body]).toEqual([304, ""]);
   });
-  it("names its request, also in a problem", async () => {
+  it("has a request ID, which a problem document repeats", async () => {
     const { headers, body } = await get("/api/v1/fleets/none");
     expect(body["requestId"]).toBe(headers["x-request-id"]);
   });
-  it("that is a problem is described as one, for every call, and 304 for every read", async () => {
+  it("with an error status is in the OpenAPI document as a problem, and every GET lists 304", async () => {
     type Answers = Record<string, { content?: Record<string, unknown>; description: string }>;
     const { paths } = (await api.app.inject("/api/v1/openapi.json")).json<{
       paths: Record<string, Record<string, { responses: Answers }>>;
@@ -389,7 +389,7 @@ describe("every answer", () => {
         if (method === "get" && "200" in responses) expect(responses, `${method} ${path}`).toHaveProperty("304");
       }
   });
-  it("is described by OpenAPI 3.1, every operation with its answers", async () => {
+  it("is described in an OpenAPI 3.1 document, in which every operation has a summary", async () => {
     const document = (await api.app.inject("/api/v1/openapi.json")).json<{
       openapi: string;
       paths: Record<string, Record<string, { responses: object; summary?: string }>>;

@@ -1,4 +1,6 @@
-/** examples/automation as its README runs it: outside the checkout, with the packed client, on Node.js 20 and a real server. */
+/**
+ * Runs the README of examples/automation outside the checkout, with the packed client, Node.js 20 and a real server.
+ */
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -111,7 +113,7 @@ describe.skipIf(!hasNode20)("the automation examples", { timeout: 2 * PATIENCE_M
     for (const close of closers.toReversed()) await close();
   }, PATIENCE_MS);
 
-  test("the client alone needs nothing of the server, has complete types, and follows events", async () => {
+  test("the client package installs without the server's dependencies, has complete types, and follows events", async () => {
     expect(await sh("node --version")).toMatch(/^v20\./);
     await mkdir(join(folder, "alone"));
     await writeFile(join(folder, "alone/package.json"), "{}");

@@ -31,15 +31,15 @@ import { mentioning } from "../../support/mentioning.ts";
 const PROGRAM = fileURLToPath(new URL("../../support/processes/executor-worker.ts", import.meta.url));
 const HOOK_SECRET = "marked-hook-secret";
 
-/** Longer than everything that is waited for in one test. */
+/** Longer than all the waits of one test together. */
 vi.setConfig({ testTimeout: 500_000 });
 
 let world: World;
 let awx: AwxServer;
 let hook: WebReceiver;
-/** The one that runs: one at a time, kept from test to test where the test does not need another kind of it. */
+/** The only running worker. Tests reuse it unless they need one with other settings. */
 let worker: ChildProcess | undefined;
-/** It holds nothing and may use every secret. */
+/** True if the worker has no hold point and may use every secret. */
 let isPlain = false;
 let lines: string[];
 let commits = 0;
@@ -62,7 +62,7 @@ afterAll(async () => {
   await world.close();
 });
 
-/** Rows of this test are no work for the next one's worker, and what works on them has let them go. */
+/** Ends this test's jobs and waits for their workflows, so that the next test's worker does not pick them up. */
 async function endJobs(): Promise<void> {
   const { rows } = await world.pool.query<{ id: string }>(
     "update executor_jobs set state = 'ended', ended_at = now() where ended_at is null returning id",
@@ -71,7 +71,7 @@ async function endJobs(): Promise<void> {
     await notify(world.pool, CHANNELS.offers, id);
     const { workflow } = world.client;
     await workflow.result(WORKFLOW_IDS.executorJob(id)).catch((error: unknown) => {
-      if (!(error instanceof WorkflowNotFoundError)) throw error; // it was not on its way yet
+      if (!(error instanceof WorkflowNotFoundError)) throw error; // the workflow had not started yet
     });
   }
 }
@@ -82,7 +82,7 @@ const rulesOf = (): ExecutorWorkerInput["rules"] => [
   { kind: "env", name: "HOOK_SECRET", urlPrefixes: [hook.url] },
 ];
 
-/** Afterwards a plain one runs, whatever a test before has left behind. */
+/** Ensures that a worker with default settings runs, replacing a special one from an earlier test. */
 async function ensureWorker(): Promise<void> {
   if (worker === undefined || !isPlain) await startWorker();
 }
@@ -93,7 +93,7 @@ async function endWorker(): Promise<void> {
   if (ended !== undefined) await killWorker(world.client, ended);
 }
 
-/** Another in the place of the one that runs, which is killed. */
+/** Kills the running worker and starts a new one. */
 async function startWorker(hold?: Hold, rules?: ExecutorWorkerInput["rules"]): Promise<ChildProcess> {
   await endWorker();
   isPlain = hold === undefined && rules === undefined;
@@ -133,7 +133,7 @@ async function commit(
 ): Promise<void> {
   commits += 1;
   const executor = SPECS.Executor.parse(spec);
-  // what a killed worker had is given up after ten seconds and more: no reason to give up a host
+  // A killed worker's activities take ten seconds or more to time out. Hosts must not time out meanwhile.
   const patient = { targetTimeout: "10m", ...policy };
   const objects: GitObject[] = [
     ...objectsFor(world.fleet, version, patient, { update: { executor: "other", params: { ticket: "T1" } } }, {}),
@@ -160,19 +160,19 @@ const hookSpec = (more: Record<string, unknown> = {}) => ({
   webhook: { url: `${hook.url}/deploy`, secretEnv: "HOOK_SECRET", timeout: "60s", ...more },
 });
 
-/** Without an updater: who brings the version is the executor. */
+/** Adds hosts without an updater, because the executor installs their version. */
 const addHosts = async (...names: string[]): Promise<void> => {
   for (const name of names) await world.hosts.add(name, "0.160.0", { updater: false });
 };
 
-/** The host's collector comes up with the version, as after an install by hand. */
+/** Makes the host's collector report a healthy start with this version, as after an external install. */
 async function arrives(name: string, version: string): Promise<void> {
   world.hosts.find(name).version = version;
   const start = (BigInt(Date.now()) * 1_000_000n).toString();
   await world.hosts.set(name, { version, healthy: true, healthy_since: new Date(), start_time_nanos: start });
 }
 
-/** Installs on each host of the limit, and ends well. */
+/** Simulates an AWX job that installs the version on each host in its limit, and succeeds. */
 const installs = async (job: StandInJob): Promise<void> => {
   job.status = "running";
   for (const name of job.limit.split(",")) {
@@ -186,7 +186,7 @@ const phases = async (n = 1) =>
   Object.fromEntries((await world.targets(n)).map((it) => [it.hostName, it.attempts.at(-1)?.phase]));
 const lastOf = async (name: string, n = 1) =>
   (await world.targets(n)).find(({ hostName }) => hostName === name)?.attempts.at(-1);
-/** Also when a worker was killed with its activities, which are given up after their time. */
+/** Long enough for the activities of a killed worker to time out and be retried. */
 const PATIENCE_MS = 200_000;
 const ended = (name: string) =>
   world.until(
@@ -210,7 +210,7 @@ const succeeds = () =>
 
 /** Runs that had closed when their histories were searched. */
 const searched = new Set<string>();
-/** Nothing that was written anywhere holds a secret. */
+/** Asserts that database rows, worker output and workflow histories contain no secret. */
 async function expectNoSecrets(): Promise<void> {
   const { rows } = await world.pool.query<{ text: string }>(
     `select coalesce(string_agg(to_jsonb(x)::text, ' '), '') as text from (
@@ -239,7 +239,7 @@ describe("AWX", () => {
     await commit("0.161.0", awxSpec({ extraVars: { change: "standard", myriarch_version: "9.9.9" } }));
     await succeeds();
     const [job] = awx.jobs;
-    // two jobs only when one host was still being given its first configuration
+    // There are two jobs if one host was still receiving its first configuration.
     expect(awx.jobs.flatMap(({ limit }) => limit.split(",")).toSorted()).toEqual(["h0", "h1"]);
     expect(job?.extraVars).toMatchObject({
       change: "standard",
@@ -251,7 +251,7 @@ describe("AWX", () => {
       myriarch_params: { ticket: "T1" },
       myriarch_archives: [{ os: "linux", arch: "amd64", fileName: "otelcol-contrib_0.161.0_linux_amd64.tar.gz" }],
     });
-    // the collectors of this stand-in are faster than the answer to the launch
+    // The mock collectors can report success before the launch is written to the audit log.
     const rows = await world.until("the launch is on record", async () => {
       const found = await world.pool.query(
         "select detail from audit where action = 'executor.launch' and object = $1 order by detail->>'job'",
@@ -272,7 +272,7 @@ describe("AWX", () => {
     await ensureWorker();
     await commit("0.161.0", awxSpec());
     await world.until("its job has ended", async () => (await jobRows())[0]?.state === "ended");
-    // The host's time counts from the end of its job.
+    // The host's timeout starts when its job ends.
     await world.pool.query("update executor_jobs set ended_at = ended_at - interval '10 minutes' where fleet = $1", [
       world.fleet,
     ]);
@@ -282,7 +282,7 @@ describe("AWX", () => {
     expect(attempt.error).toEqual(mentioning(100, "other", "0.160.0"));
   });
 
-  test("a job that failed fails the hosts that it failed on, at once; the others are left to their collectors", async () => {
+  test("a failed job immediately fails the hosts without a good result; the collectors decide for the others", async () => {
     await addHosts("h0", "h1", "h2");
     awx.play = async (job) => {
       job.hosts.set("h0", "ok").set("h1", "failed");
@@ -308,7 +308,7 @@ describe("AWX", () => {
     await expectNoSecrets();
   });
 
-  test("a worker that is killed between the launch and its record: the job is found, none is launched again [V42]", async () => {
+  test("if the worker is killed before it records a launch, the job is found and not launched again [V42]", async () => {
     await addHosts("h0", "h1");
     const first = await startWorker("launched");
     const held = untilLine(first, "held");
@@ -329,7 +329,7 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test("a launch whose answer is lost, and one that never arrived: one job each [V42]", async () => {
+  test("a lost launch request followed by a lost launch response starts exactly one job [V42]", async () => {
     await addHosts("h0");
     awx.play = installs;
     let launches = 0;
@@ -367,7 +367,7 @@ describe("AWX", () => {
       )
     ).rows;
 
-  test("a sliced job behind the gateway: only the host that failed fails, once AWX has the results", async () => {
+  test("a sliced job behind the gateway fails only the host it failed on, once AWX has the results", async () => {
     await addHosts("h0", "h1");
     awx.isGateway = true;
     // The slice of h2 has no host in the limit, and fails.
@@ -417,7 +417,7 @@ describe("AWX", () => {
     await commit("0.161.0", awxSpec());
     await world.until("it is on record", async () => (await jobRows())[0]?.state === "running");
     const change = (set: string) => world.pool.query(`update executor_jobs set ${set} where fleet = $1`, [world.fleet]);
-    // as the migration leaves such a row
+    // Make the row look like one from 0.1.0 after the migration.
     await change("external_api = default, external_kind = default");
     Object.assign(awx.jobs[0] ?? {}, { status: "failed", isProcessed: false });
     await world.until("the results are awaited", async () => (await jobRows())[0]?.awaitsResults === true);
@@ -428,7 +428,7 @@ describe("AWX", () => {
     await succeeds();
   });
 
-  test("pause: what was not launched is not launched; resume launches it [V44]", async () => {
+  test("a pause prevents the launch of a pending job, and a resume launches it [V44]", async () => {
     await addHosts("h0");
     awx.play = installs;
     awx.fault = ({ path }) => (path.includes("/job_templates/") ? { status: 503 } : undefined);
@@ -486,7 +486,7 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test("hosts that AWX does not know, or that are called like a group or a pattern, are named; the others go on [V42]", async () => {
+  test("hosts that AWX does not know, or named like a group or pattern, get an error; the others are updated [V42]", async () => {
     await addHosts("h0", "stranger", "h1", "all");
     awx.groups.add("h1");
     awx.play = installs;
@@ -514,7 +514,7 @@ describe("AWX", () => {
     await world.until("it was cancelled", () => Promise.resolve(awx.jobs[0]?.cancelRequested === true));
   });
 
-  test("a secret that the configuration does not allow: the rollout waits in preparing, and says so [G29][G30][V43]", async () => {
+  test("a rollout waits in preparing and gives the reason if the configuration does not allow the secret [G29][G30][V43]", async () => {
     await addHosts("h0");
     awx.play = installs;
     await startWorker(undefined, []);
@@ -558,7 +558,7 @@ const onLaunch =
     path.endsWith("/launch/") ? fault : undefined;
 
 describe("a webhook", () => {
-  test("gets one signed request for each host; the collectors' own reports end it", async () => {
+  test("gets one signed request for each host, and the collectors' reports complete the rollout", async () => {
     await addHosts("h0", "h1");
     await ensureWorker();
     await commit("0.161.0", hookSpec());
@@ -618,7 +618,7 @@ describe("a webhook", () => {
     await succeeds();
   });
 
-  test("a refusal is final, a failure is tried as often as the executor says", async () => {
+  test("that answers 404, or 503 with no retries left, fails the host with that status", async () => {
     await addHosts("h0", "h1");
     hook.answer((it, response) => void response.writeHead(it.body.includes('"h0"') ? 404 : 503).end("marked-output"));
     await ensureWorker();

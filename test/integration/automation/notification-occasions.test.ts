@@ -32,7 +32,7 @@ describe("rollouts", () => {
   afterAll(() => world.close());
   beforeEach(() => world.begin("configured"));
 
-  /** Of this fleet, the oldest first. */
+  /** Returns this fleet's notifications, oldest first. */
   const told = async (): Promise<Record<string, unknown>[]> =>
     (await listNotifications(world.pool, { limit: 500 }))
       .filter(({ data }) => data["fleet"] === world.fleet)
@@ -42,7 +42,7 @@ describe("rollouts", () => {
     for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
   };
 
-  test("a commit that takes a fleet's hosts notifies once", async () => {
+  test("a commit that removes all hosts from a fleet notifies once", async () => {
     await addHosts(2);
     await world.commit("0.160.0");
     await expect.poll(() => fleetMembers(world.pool, [world.fleet])).toHaveLength(2);
@@ -55,7 +55,7 @@ describe("rollouts", () => {
     await expect.poll(told).toMatchObject([{ kind: "hosts_lost", hosts: 2, remaining: 0, range: { to: commit } }]);
   });
 
-  test("a pending approval and a success each notify once, despite a pause", async () => {
+  test("a pending approval notifies once despite a pause, and an abort notifies once", async () => {
     await addHosts(2);
     const waves = [
       { name: "canary", upTo: 1 },
@@ -139,7 +139,7 @@ describe("rollouts", () => {
     expect((await told()).at(-1)).toMatchObject({ kind: "rollout_rolled_back", notRolledBack: 1 });
   });
 
-  test("no host updated: failed, and held", async () => {
+  test("a rollout that updates no host notifies that it failed and that the fleet is blocked", async () => {
     await addHosts(1);
     for (const host of world.hosts.list) host.script = "rolls_back";
     await world.commit("0.161.0", { failureThreshold: { wave: "100%" } });

@@ -72,7 +72,7 @@ const AWAY = {
   message: "delivery to notification target hook failed: ECONNREFUSED",
 };
 const newest = async (): Promise<bigint> => (await listNotifications(api.database.pool, { limit: 1 }))[0]?.id ?? 0n;
-/** What a worker does with the next notification. */
+/** Acts as the worker: routes the next notification and starts its delivery. `end` records the result. */
 async function work(end: (id: bigint) => Promise<void>): Promise<void> {
   const unrouted =
     "select from notifications n where not exists (select from notification_deliveries where notification = n.id)";

@@ -1,4 +1,4 @@
-/** Notifications to real receivers, from the row to the message, by workers that are killed at the worst moments. */
+/** Delivers notifications to real receivers, also when the worker is killed in the middle of a delivery. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { createHmac, randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -43,7 +43,7 @@ let client: Client;
 let database: TestDatabase;
 let web: WebReceiver;
 let mail: MailReceiver;
-/** The only one. It serves the following tests until one of them kills it. */
+/** The only worker. Tests reuse it until one of them kills it. */
 let worker: ChildProcess | undefined;
 
 beforeAll(async () => {
@@ -113,7 +113,7 @@ async function useWorker(targets: NotifyTarget[], hold?: Assignment["hold"]): Pr
   return untilReady(worker);
 }
 
-/** One of each kind. */
+/** Creates one notification of each kind, and returns their IDs. */
 async function noteAll(): Promise<bigint[]> {
   for (const kind of EVENT_KINDS)
     await noteNotification(database.pool, { key: kind, kind, at: AT, data: SAMPLES[kind] });
@@ -133,7 +133,7 @@ async function finished(id: bigint): Promise<void> {
   await handle.result();
 }
 
-/** How often each message came, by idempotency key and the words that came with it. */
+/** Counts how often each message arrived, keyed by its idempotency key and content. */
 function timesSeen(): Map<string, number> {
   const seen = new Map<string, number>();
   const count = (key: string): void => void seen.set(key, (seen.get(key) ?? 0) + 1);
@@ -286,7 +286,7 @@ describe("a receiver", () => {
     expect((await listNotifications(database.pool, { limit: 1 }))[0]?.deliveredAt).toBeNull();
   });
 
-  test("whose workflow is cancelled in Temporal is given up, and nothing starts it anew", async () => {
+  test("gets no more retries after the notification's workflow is cancelled in Temporal", async () => {
     web.answer((_, response) => void response.writeHead(503).end());
     await useWorker([hook()]);
     const id = await one();

@@ -99,7 +99,7 @@ describe("myrctl", () => {
     ["validate examples/quickstart", /^valid: /],
     ["--version", /^1\.2\.3$/m],
     ["--help", /Exit codes\W+0 /],
-  ])("%s", async (line, shows) => {
+  ])("%s prints the expected output", async (line, shows) => {
     const { code, out, err } = await run(line);
     expect(err).toBe("");
     expect(out).toMatch(shows);
@@ -107,7 +107,7 @@ describe("myrctl", () => {
   });
 
   it.each(["agents list --fleet nowhere", "gitops issues", "gitops sync", "sessions list", "audit verify"])(
-    "%s",
+    "%s prints a short message",
     async (line) => {
       const { code, out, err } = await run(line);
       expect([code, err]).toEqual([0, ""]);
@@ -115,13 +115,13 @@ describe("myrctl", () => {
     },
   );
 
-  it("audit list", async () => {
+  it("lists audit entries, and filters them by token", async () => {
     await run("tokens create api audited --role viewer");
     expect(await run("audit list")).toMatchObject({ code: 0, out: mentioning("api/audited", "test-admin") });
     expect((await run("audit list --by-token audited --json")).out.trim()).toBe("[]");
   });
 
-  it("says whom a new token counts as", async () => {
+  it("names the owner of a new token", async () => {
     expect((await run("tokens create api mine --role viewer")).err).toEqual(mentioning("admin-owner", "--owner"));
     expect((await run("tokens create api hers --role viewer --owner ana")).err).toEqual(mentioning("ana"));
   });
@@ -138,7 +138,7 @@ describe("myrctl", () => {
     expect([code, err]).toEqual([1, expect.stringContaining(option)]);
   });
 
-  it.each(["agents list", "get agents"])("%s says when it stops at the limit", async (command) => {
+  it.each(["agents list", "get agents"])("%s warns when --limit truncates its output", async (command) => {
     const { out, err } = await run(`${command} --limit 1 --json`);
     expect(JSON.parse(out)).toHaveLength(1);
     expect(err).toContain("--limit");
@@ -153,7 +153,7 @@ describe("myrctl", () => {
   });
 
   it.each(["approve", "pause", "resume", "retry", "rollback", "abort"])(
-    "sends %s with reason, and says what came of it",
+    "sends the %s control with its reason, and prints the result",
     async (control) => {
       const { code, out } = await run(`rollouts ${control} demo/1 --reason "disk alarm"`);
       expect([code, out]).toEqual([0, mentioning("demo/1", control === "abort" ? "being aborted" : "paused")]);
@@ -162,14 +162,14 @@ describe("myrctl", () => {
       ]);
     },
   );
-  it("names a hold that waits for its workflow", async () => {
+  it("reports that a pause is still waiting for the workflow", async () => {
     api.answerControl(async () => ({
       status: 202,
       answer: { changed: true, state: "paused", message: "held", pending: true },
     }));
     expect((await run("rollouts pause demo/1")).out).toEqual(mentioning("workflow"));
   });
-  it("an enrollment token comes with the files of a host, if they are wanted, and not at all if they cannot be had", async () => {
+  it("prints a host setup script with --snippet, and creates no token if the script cannot be made", async () => {
     const { out, err, code } = await run("tokens create enrollment web --snippet --transport http");
     expect(code).toBe(0);
     expect(err).toEqual(mentioning("web"));
@@ -180,14 +180,14 @@ describe("myrctl", () => {
     expect((await run("tokens list enrollment")).out).not.toMatch(/web2/);
   });
 
-  it("creates a token whose secret alone is on stdout", async () => {
+  it("prints only the secret of a new token on stdout", async () => {
     const { out, err, code } = await run("tokens create enrollment edge --label site=fra --label tier=1");
     expect(code).toBe(0);
     expect(out).toMatch(/^myr_enroll_[\w-]{43}\n$/);
     expect(err).not.toContain(out.trim());
     expect((await run("tokens list enrollment")).out).toMatch(/edge .*site=fra,tier=1/);
   });
-  it("says that a tail was cut off, or a row removed, with exit code 1", async () => {
+  it("reports a truncated audit log or a removed entry, with exit code 1", async () => {
     const head = /head ([0-9a-f]{64})/.exec((await run("audit verify")).out)?.[1];
     const { pool } = api.database;
     await pool.query("delete from audit where seq = (select max(seq) from audit)");
@@ -210,7 +210,7 @@ describe("myrctl", () => {
       ]
     `);
   });
-  it("ends somebody's session, which is listed with who, how and from where", async () => {
+  it("lists a session with its user, sign-in method and address, and ends it", async () => {
     const made = await insertSession(api.database.pool, {
       principal: "ana",
       role: "viewer",
@@ -225,7 +225,7 @@ describe("myrctl", () => {
     expect((await run(`sessions end ${rows[0]?.id}`)).out).toEqual(mentioning("ana"));
     expect((await run(`sessions end ${rows[0]?.id}`)).code).toBe(1);
   });
-  it("says which row of the audit log was changed, with exit code 1", async () => {
+  it("reports which audit log entry was changed, with exit code 1", async () => {
     await api.database.pool.query("update audit set principal = 'mallory' where seq = (select min(seq) from audit)");
     const { code, out } = await run("audit verify");
     expect([code, withoutNumbers(out)]).toMatchInlineSnapshot(`
@@ -255,7 +255,7 @@ describe("myrctl", () => {
     ["tokens create api x --role viewer --snippet", { MYRIARCH_DATA: "FOLDER" }, 2, "enrollment token"],
     ["tokens create other x", { MYRIARCH_DATA: "FOLDER" }, 2, "enrollment"],
     ["frobnicate", {}, 2, "frobnicate"],
-  ] as const)("%s with %j ends with %i", async (line, env, code, says) => {
+  ] as const)("%s with the environment %j exits with %i", async (line, env, code, says) => {
     const filled = (text: string) => text.replaceAll("FOLDER", folder).replaceAll("SERVER", server);
     const environment = Object.fromEntries(Object.entries(env).map(([key, value]) => [key, filled(value)]));
     const answer = await run(filled(line), { ...environment });

@@ -1,4 +1,4 @@
-/** myrctl against the real API: from the report on watched hosts to a fleet that is right for each of them. */
+/** Imports watched hosts with myrctl and the real API. The resulting fleet must render correctly for each host. */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -51,7 +51,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** What the imported fleet gives a host that was not in the group. */
+/** Renders the imported fleet's configuration for a new host that was not in the group. */
 async function renderFor(repo: string, fleet: string): Promise<unknown> {
   const attributes = { "host.name": "web-9", "service.instance.id": "id-9" };
   const agent = join(folder, `${fleet}.yaml`);

@@ -29,7 +29,7 @@ service:
     traces: {receivers: [otlp], exporters: [otlphttp]}
 `;
 
-/** In the form in which a collector of release 0.164.1 reports under its supervisor. */
+/** An effective configuration, in the form that a supervised 0.164.1 collector reports. */
 const REPORT = `\
 connectors: {}
 receivers:

@@ -49,7 +49,7 @@ const ANSWERS: Record<string, typeof NOTHING> = {
   approve: { changed: true, state: "running", message: "wave rest is in progress; next: hosts report their progress" },
 };
 
-/** The words of a line as a shell has them, and what it redirects. */
+/** Splits a command line into arguments as a shell would. `input` is true if the line redirects stdin. */
 function wordsOf(line: string): { words: string[]; input: boolean } {
   const [command = "", from] = line.split(" < ");
   const words = Array.from(command.matchAll(/"([^"]*)"|(\S+)/g), ([, quoted, plain]) => quoted ?? plain ?? "");
@@ -58,7 +58,7 @@ function wordsOf(line: string): { words: string[]; input: boolean } {
 
 async function answerOf(line: string): Promise<string> {
   const { words, input } = wordsOf(line);
-  // contexts of the page name servers that are not there; what asks one asks ours, for variables win
+  // The page's contexts name fictional servers. Environment variables override them, so calls reach the test server.
   const env = words[0] === "config" ? { HOME: home } : { HOME: home, ...connection };
   const { out, err } = await myrctl(words, env, false, input ? api.tokens.operator : "");
   return `${out}${err}`

@@ -49,7 +49,7 @@ beforeAll(async () => {
   await insertHosts(database.pool);
   await insertSnapshot(database.pool);
   await insertRollout(database.pool);
-  api = await openApi(await lowPort()); // a test restarts it there
+  api = await openApi(await lowPort()); // a test restarts the API on the same port
   server = `http://127.0.0.1:${(api.app.server.address() as AddressInfo).port}`;
   folder = await mkdtemp(join(tmpdir(), "myrctl-people-"));
   for (const role of ["viewer", "operator", "admin"] as const)
@@ -88,11 +88,11 @@ describe("get and describe", () => {
       /^Rollout: +demo\/1\nState: +waiting_approval\nReason: +wave rest waits[\s\S]*controls:/,
     ],
     ["describe rollout demo/1/core-1", /^Host: +core-1 [\s\S]*\bapprove\b/],
-  ])("%s", async (line, shows) => {
+  ])("%s prints the expected output", async (line, shows) => {
     expect(await run(line)).toEqual({ code: 0, err: "", out: expect.stringMatching(shows) });
   });
 
-  it.each(["get releases", "get notices", "get notifications"])("%s without any", async (line) => {
+  it.each(["get releases", "get notices", "get notifications"])("%s reports an empty list", async (line) => {
     const { code, err, out } = await run(line);
     expect([code, err]).toEqual([0, ""]);
     expect(out).toMatchSnapshot();
@@ -104,11 +104,11 @@ describe("get and describe", () => {
     ["describe notice 1", ["myrctl get notice 1"]],
     ["describe release x", ["DISTRIBUTION/VERSION"]],
     ["get fleets -o xml", ["table", "json", "yaml"]],
-  ])("%s: exit 2 and what to do", async (line, says) => {
+  ])("%s exits with 2 and suggests a fix", async (line, says) => {
     expect(await run(line)).toEqual({ code: 2, out: "", err: mentioning(...says) });
   });
 
-  it("the same rows as JSON and as YAML", async () => {
+  it("print the same rows as JSON and as YAML", async () => {
     const rows: unknown = JSON.parse((await run("get rollouts -o json")).out);
     expect(rows).toMatchObject([{ fleet: "demo", n: 1, state: "waiting_approval" }]);
     expect(parse((await run("get rollouts -o yaml")).out)).toEqual(rows);
@@ -122,23 +122,26 @@ describe("get and describe", () => {
   });
 });
 
-describe("controls at the top", () => {
-  it.each(["approve", "pause", "resume", "retry", "rollback", "abort"])("%s, with its reason", async (control) => {
-    const { code, out } = await run(`${control} demo/1 --reason alarm`);
-    expect([code, out]).toEqual([0, mentioning("demo/1", control, control === "abort" ? "being aborted" : "paused")]);
-    expect(api.calls.at(-1)).toMatchObject({ control, input: { reason: "alarm" }, principal: "operator-owner" });
-  });
+describe("top-level control commands", () => {
+  it.each(["approve", "pause", "resume", "retry", "rollback", "abort"])(
+    "%s sends the control with its reason",
+    async (control) => {
+      const { code, out } = await run(`${control} demo/1 --reason alarm`);
+      expect([code, out]).toEqual([0, mentioning("demo/1", control, control === "abort" ? "being aborted" : "paused")]);
+      expect(api.calls.at(-1)).toMatchObject({ control, input: { reason: "alarm" }, principal: "operator-owner" });
+    },
+  );
   it.each([
     ["skip-window demo/1 --reason CVE", { control: "skip-window", input: { reason: "CVE" } }],
     ["retry demo/1 --reapply", { control: "retry", input: { reapply: true } }],
-  ])("%s", async (command, call) => {
+  ])("%s sends the control with its options", async (command, call) => {
     expect((await run(command)).code).toBe(0);
     expect(api.calls.at(-1)).toMatchObject(call);
   });
 });
 
-describe("errors say what to do", () => {
-  it("a wrong token", async () => {
+describe("error messages", () => {
+  it("a wrong token exits with 1 and names the token file", async () => {
     await writeFile(join(folder, "wrong"), "myr_api_wrong\n");
     const { code, err } = await run("get fleets", { MYRIARCH_TOKEN_FILE: join(folder, "wrong") });
     expect(code).toBe(1);
@@ -148,11 +151,11 @@ describe("errors say what to do", () => {
     const { code, err } = await run("approve demo/503 --idempotency-key mine");
     expect([code, err]).toEqual([3, mentioning("--idempotency-key mine")]);
   });
-  it("a role that may not", async () => {
+  it("a missing permission exits with 1 and names the role", async () => {
     const { code, err } = await run("pause demo/1", { MYRIARCH_TOKEN_FILE: join(folder, "viewer") });
     expect([code, err]).toEqual([1, mentioning("forbidden", "viewer")]);
   });
-  it("TLS by an authority that nobody knows, and by one that is named", async () => {
+  it("an unknown certificate authority suggests --ca-file, which then works", async () => {
     const authority = await createTestAuthority();
     const { cert, key } = await authority.issue({ commonName: "", ip: ["127.0.0.1"] });
     const tls = createServer({ cert, key }, (request, response) => {
@@ -179,7 +182,7 @@ describe("errors say what to do", () => {
 });
 
 describe("contexts and completion", () => {
-  it("a context is asked as it was set, and completes names of its server", async () => {
+  it("commands use the configured context, and completion offers names from its server", async () => {
     const own = { MYRIARCH_CONFIG: join(folder, "config.yaml") };
     const set = ["config", "set-context", "here", "--server", server, "--token-stdin"];
     expect((await myrctl(set, own, false, api.tokens.viewer)).code).toBe(0);
@@ -227,7 +230,7 @@ describe("rollouts watch", () => {
     expect(out.at(-1)).toMatch(/^demo\/1 succeeded: 1 of 2 hosts/);
   });
 
-  it("a change is seen by its event; --until ends at a state", async () => {
+  it("shows a change when its event arrives, and exits at the state given with --until", async () => {
     await database.pool.query("update rollouts set state = 'running', reason = 'goes on' where n = 1");
     const { promise: shown, resolve: isShown } = Promise.withResolvers<void>();
     const out: string[] = [];
@@ -246,7 +249,7 @@ describe("rollouts watch", () => {
     expect(out.map((text) => (JSON.parse(text) as { state: string }).state)).toEqual(["running", "paused"]);
   });
 
-  it("as a program: Ctrl-C ends the watching with 130", async () => {
+  it("exits with 130 on Ctrl-C", async () => {
     const program = fileURLToPath(new URL("../../../src/bin/myrctl.ts", import.meta.url));
     const child = spawn(process.execPath, [program, "rollouts", "watch", "demo/1"], {
       env: { ...process.env, ...env },
@@ -261,7 +264,7 @@ describe("rollouts watch", () => {
     ["rollouts watch demo/9", 1, "not_found"],
     ["rollouts watch demo", 2, "FLEET/N"],
     ["rollouts watch demo/1 --server http://127.0.0.1:1 --token-file TOKEN", 3, "127.0.0.1:1"],
-  ])("%s ends with %i", async (line, code, says) => {
+  ])("%s exits with %i", async (line, code, says) => {
     expect(await run(line.replace("TOKEN", join(folder, "viewer")))).toMatchObject({
       code,
       err: expect.stringContaining(says),

@@ -1,4 +1,4 @@
-/** Migrations under their lock, and which release starts on which schema (docs/operate/upgrade.md). */
+/** The migration lock, and which releases can start on which schema (docs/operate/upgrade.md). */
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** Starts the release that is `ahead` of this one, and brings these files. */
+/** Runs the migrations of a future release, which is `ahead` releases after this one and adds these files. */
 async function startLater(ahead: number, files: Record<string, string>) {
   for (const [name, text] of Object.entries(files)) await writeFile(folder + name, text);
   return migrate(db.pool, folder, RELEASES.length + ahead);
@@ -30,7 +30,7 @@ test("processes that start together on an empty database apply each file once", 
   expect(results.flatMap(({ applied }) => applied)).toEqual(files.toSorted());
 });
 
-test("a migration that fails leaves nothing, also of those before it", async () => {
+test("a failed migration also rolls back the earlier migrations of the same run", async () => {
   const files = { "9001-a.sql": "create table a ()", "9002-b.sql": "select 1 / 0" };
   await expect(startLater(1, files)).rejects.toThrow("division by zero");
   expect(await startLater(1, { "9002-b.sql": "select 1" })).toEqual({ applied: Object.keys(files) });
@@ -38,7 +38,7 @@ test("a migration that fails leaves nothing, also of those before it", async () 
 
 test("a release starts on the schema of the next one, and not on that of the one after", async () => {
   await startLater(1, { "9001-a.sql": "create table a ()", "9002-b.sql": "create table b ()" });
-  await startLater(2, {}); // it has run, and changed nothing
+  await startLater(2, {}); // the release after the next starts, without new migrations
   expect(await migrate(db.pool)).toEqual({ applied: [] });
   await startLater(2, { "9003-c.sql": "drop table a" });
   await expect(migrate(db.pool)).rejects.toMatchObject({ code: "schema_too_new", detail: { ahead: 2 } });
@@ -50,7 +50,7 @@ test("release 0.2.0, which counts itself as the first, starts on the schema of 0
   expect(await migrate(db.pool, folder, 1)).toEqual({ applied: [] });
 });
 
-test("the list of releases ends with this one", async () => {
+test("the list of releases ends with the version in package.json", async () => {
   const text = await readFile(new URL("../../../package.json", import.meta.url), "utf8");
   const { version } = JSON.parse(text) as { version: string };
   expect(RELEASES.at(-1)).toBe(version.split(".", 2).join("."));

@@ -1,4 +1,4 @@
-/** PostgreSQL as it is hosted: connections that go silent, and the real PgBouncer. */
+/** Conditions of hosted PostgreSQL: connections that stop responding without closing, and a real PgBouncer. */
 import { spawnSync } from "node:child_process";
 import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -68,7 +68,7 @@ test.each([
   await expect.poll(() => isAlive(listener.id)).toBe(true);
 });
 
-test("a lock wait and a held lock outlast many checks", async () => {
+test("connection checks interrupt neither a lock wait nor a held lock", async () => {
   const proxy = await openProxy();
   const pool = openPool(proxy.url, () => undefined, 5, PATIENT);
   onTestFinished(() => pool.end());
@@ -86,7 +86,7 @@ test("a lock wait and a held lock outlast many checks", async () => {
   });
 });
 
-test("application_name in the URL does not hide a process", async () => {
+test("a listener is seen as alive even if the database URL sets application_name", async () => {
   const url = `${db.url}?application_name=theirs&sslmode=disable`;
   await checkDatabase(url);
   const { listener } = await open(url);
@@ -129,14 +129,14 @@ describe.skipIf(!hasPgBouncer && process.env["CI"] !== "true")("behind PgBouncer
     ["pool_mode = transaction\nserver_round_robin = 1\nmin_pool_size = 2", "pool_mode"],
     ["pool_mode = statement", "pool_mode"],
     ["pool_mode = session\napplication_name_add_host = 1", "application_name_add_host"],
-  ])("%j is refused", async (settings, advised) => {
+  ])("the settings %j are refused with advice", async (settings, advised) => {
     await expect(checkDatabase(await startPgBouncer(settings))).rejects.toMatchObject({
       code: "database_unsupported",
       message: expect.stringContaining(advised),
     });
   });
 
-  test("session mode has notifications, locks and live workers", async () => {
+  test("session mode supports notifications, locks and worker liveness checks", async () => {
     const url = await startPgBouncer("pool_mode = session");
     expect(await checkDatabase(url)).toEqual(await checkDatabase(db.url));
     const { pool, listener, heard } = await open(url);

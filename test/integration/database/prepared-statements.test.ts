@@ -78,7 +78,7 @@ test("a changed column type fails a prepared statement only once", async () => {
   await transaction(pool, (tx) => repeat(tx, LOOKUP, [1]));
 });
 
-test("a connection keeps a bounded number, and runs further statements unnamed", async () => {
+test("a connection prepares at most MAX_PREPARED statements, and runs further ones unnamed", async () => {
   const add = async (on: Db, i: number): Promise<unknown> =>
     (await on.query(`select ${i} + $1::int as sum`, [1])).rows[0].sum;
   for (let i = 0; i < MAX_PREPARED; i++) for (let round = 0; round < 2; round++) await add(pool, i);

@@ -1,4 +1,4 @@
-/** What is sent and held after an outage, with scripted agents on real sockets. */
+/** Which offers are sent and which fleets are paused after an outage, with scripted agents on real sockets. */
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { createDepotClient } from "../../../src/depot/client.ts";
 import { watchRestore } from "../../../src/server/watch-restore.ts";
@@ -17,7 +17,7 @@ import { description, health, newUid, silentLog, startAgent, startOpamp } from "
 import type { OpampSetup, TestAgent } from "../../support/worlds/opamp.ts";
 
 const [KNOWN, OFFERED, UNKNOWN] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2), Buffer.alloc(32, 3)];
-/** The first letter is the fleet. */
+/** The first letter of a host's name is its fleet. */
 const HOSTS = { a1: newUid(), a2: newUid(), b1: newUid() };
 
 const CATCH_UPS = `insert into rollouts (fleet, n, kind, wanted_key, commit, policy, state)
@@ -84,7 +84,7 @@ afterEach(async () => {
   await db.drop();
 });
 
-test("a host that returns first gets nothing, and hosts that are ahead in every fleet hold the installation", async () => {
+test("a host that returns first gets nothing, and hosts that are ahead in every fleet pause the installation", async () => {
   await column("update wanted set fleet = 'b' where host = $1", HOSTS.a2);
   await column("update offers set sent_at = now() where fleet = 'b'");
   await startServer();
@@ -99,7 +99,7 @@ test("a host that returns first gets nothing, and hosts that are ahead in every 
   expect(configs(first, ...ahead)).toEqual([]);
 });
 
-test("hosts of an unlimited token hold only their own fleet, until a user resumes its catch-up", async () => {
+test("hosts of an unlimited token pause only their own fleet, until a user resumes its catch-up", async () => {
   await column(CATCH_UPS);
   await startServer();
   const [other, ...ahead] = [connect("b1", KNOWN), connect("a1", UNKNOWN), connect("a2", UNKNOWN)];
@@ -120,7 +120,7 @@ test("hosts of an unlimited token hold only their own fleet, until a user resume
   expect((await suspects()).size).toBe(0);
 });
 
-test("a restore that changed the hosts of only one fleet holds the installation, because every host has a gap", async () => {
+test("a restore that changed the hosts of only one fleet pauses the installation, because every host has a sequence gap", async () => {
   await startServer();
   // Scripted agents start again at 0.
   await column(`update restore_baselines set state = state || '{"sequence": -2}'`);
@@ -131,7 +131,7 @@ test("a restore that changed the hosts of only one fleet holds the installation,
   expect([await paused(), configs(unchanged, ...ahead)]).toEqual([["a", "b"], []]);
 });
 
-test("one host in each of two fleets stops both catch-ups, and a fleet of offline hosts is not held", async () => {
+test("one host in each of two fleets stops both catch-ups, and a fleet of offline hosts is not paused", async () => {
   await column(CATCH_UPS);
   // Neither host is the only one of its fleet.
   await column(
@@ -163,7 +163,7 @@ test.each([
   await poll(() => configs(...present)).toHaveLength(sent);
 });
 
-test("hosts that keep arriving extend the wait, but not for ever", async () => {
+test("hosts that keep arriving extend the wait, but only up to a limit", async () => {
   const isExtended = async (age: string) => {
     await column("update restore_check set started_at = now() - $1::interval, waits_until = '2000-01-01'", age);
     await extendWait(db.pool);
@@ -184,7 +184,7 @@ test("one host that is ahead pauses only its fleet, and its sign expires once Gi
   expect([await state(), await paused()]).toEqual([undefined, ["a"]]);
 });
 
-test("hosts of a limited token hold only their own fleet, with its catch-up and its sent offers", async () => {
+test("hosts of a limited token pause only their own fleet, with its catch-up and its sent offers", async () => {
   await db.pool.query(
     `update enrollment_tokens set fleets = '{a}', hash = limited_hash(hash);
      update offers set sent_at = now() where fleet = 'a';
@@ -206,7 +206,7 @@ test("hosts of a limited token hold only their own fleet, with its catch-up and 
   expect(await readCatchUpHolds(db.pool, "b", new Date())).toEqual({});
 });
 
-test("offers that a crash cut off, and hosts from another installation, hold nothing", async () => {
+test("offers interrupted by a crash, and hosts from another installation, pause nothing", async () => {
   await column("update offers set sent_at = now() where fleet = 'a'");
   await startServer();
   for (const name of ["moved-1", "moved-2"]) connect(name, UNKNOWN);
@@ -228,7 +228,7 @@ test("the wait for an offline host ends, and that host is still compared before 
   expect(configs(late)).toEqual([]);
 });
 
-test("a depot that is ahead holds every fleet, unless it belongs to another installation", async () => {
+test("a depot that is ahead pauses every fleet, unless it belongs to another installation", async () => {
   const { epoch, generation } = await readGeneration(db.pool);
   expect(await compareDepot(db.pool, "d", { epoch: newUid(), generation: 99 }, new Date())).toBeUndefined();
   expect(await compareDepot(db.pool, "d", { epoch, generation }, new Date())).toBeUndefined();
@@ -245,7 +245,7 @@ test("a depot that is ahead holds every fleet, unless it belongs to another inst
   expect(await paused()).toEqual(["a", "b"]);
 });
 
-test("an announced restore forgets what was sent, so that newer configurations are no drift", async () => {
+test("an announced restore forgets what was sent, so that newer configurations do not count as drift", async () => {
   await beginRestore(db.pool, 0, new Date());
   expect(await column("select distinct sent_config_hash, drift_due from agents")).toEqual([null, true]);
   await startServer();

@@ -1,4 +1,6 @@
-/** What the engine does with restored rows (docs/adr/0019). The whole restore, with real programs: lifecycle.test.ts. */
+/**
+ * What the engine does with restored rows (docs/adr/0019). lifecycle.test.ts tests a full restore with real programs.
+ */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createRolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
 import { beginRestore, finishRestore } from "../../../src/store/restore.ts";
@@ -19,7 +21,7 @@ const phases = async (n: number): Promise<string> => {
   const text = "select phase from attempts where fleet = $1 and n = $2";
   return (await world.pool.query<{ phase: string }>(text, [world.fleet, n])).rows.map(({ phase }) => phase).join();
 };
-/** As a client does it: the rollout's row exists a moment before its workflow, and until then the call is repeated. */
+/** Resumes a rollout. Retries like a client, because the rollout's row exists a moment before its workflow. */
 const resume = (n: number) =>
   eventually(`an answer of rollout ${n}`, () =>
     createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 120_000 })
@@ -29,13 +31,13 @@ const resume = (n: number) =>
         return false as const;
       }),
   );
-/** After a sync of Git. */
+/** Simulates a Git sync, then finishes the restore. */
 async function finish(): Promise<string[]> {
   await world.pool.query("update gitops_state set checked_at = now() + interval '1 second'");
   return finishRestore(world.pool, new Date());
 }
 
-test("what is planned during a restore begins paused, and stays so after it until somebody resumes it", async () => {
+test("rollouts planned during a restore start paused, and stay paused until a user resumes them", async () => {
   await expect(finish()).rejects.toMatchObject({ code: "restore_refused" });
   await beginRestore(world.pool, 0, new Date());
   const worker = await world.startWorker();
@@ -49,7 +51,7 @@ test("what is planned during a restore begins paused, and stays so after it unti
   await worker.stop();
 });
 
-test("a host that was in flight at the backup, and has arrived since, is not offered the same again", async () => {
+test("a host that was updating at the backup and has finished since is not offered the update again", async () => {
   const worker = await world.startWorker();
   await world.hosts.add("h0");
   await world.commit("0.160.0", PATIENT);

@@ -35,7 +35,7 @@ test("the listener reconnects one attempt at a time, and has one connection afte
     await eventually("five refusals", () => refusedAt.length >= 5);
     isAway = false;
     await eventually("it is back", () => heard.includes(undefined));
-    // One attempt follows the failure of the one before, half a second later.
+    // Each attempt starts half a second after the previous one failed.
     const gaps = refusedAt.slice(1).map((at, i) => at - (refusedAt[i] ?? 0));
     expect(Math.min(...gaps)).toBeGreaterThan(400);
     await db.pool.query("select pg_notify('t', 'news')");

@@ -1,4 +1,7 @@
-/** Real processes whose database, Temporal and depot are all set back, as by a VM snapshot. Git and the hosts are not. */
+/**
+ * Restores the database, Temporal and the depot of a real installation, as a VM snapshot would. Git and the hosts keep
+ * their newer state.
+ */
 import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -45,7 +48,10 @@ async function startServers(): Promise<void> {
   await poll(async () => (await fetch(`${it.server.url}/readyz`)).status).toBe(200);
 }
 
-/** Kills the machine for two minutes, as far as the database can tell. */
+/**
+ * Stops the servers, Temporal and the depot, runs `meanwhile`, and restarts them. The database sees a two-minute
+ * outage.
+ */
 async function outage(meanwhile: () => Promise<void>): Promise<void> {
   await Promise.all(servers.map((server) => server.stop()));
   temporal.child.signal("SIGKILL");
@@ -83,7 +89,7 @@ test("hosts get their first configuration", async () => {
   await poll(() => column("select phase from attempts")).toEqual(["succeeded", "succeeded"]);
 });
 
-test("a crash of the whole machine holds nothing", async () => {
+test("a crash of the whole machine pauses nothing", async () => {
   await outage(async () => {
     restoreDatabase = await backUp(it.db.url, it.root);
     for (const folder of folders()) await cp(folder, `${folder}.snapshot`, { recursive: true });
@@ -114,7 +120,7 @@ test("a change that was rolled back after the snapshot is not sent again", async
   expect(received()).toEqual([]);
 });
 
-test("explain and doctor say what to do, and after-restore takes over the hold", async () => {
+test("explain and doctor recommend after-restore, which turns the detected restore into an announced one", async () => {
   const [host] = await column("select host_name from agents");
   expect((await myrctl(["explain", "agent", String(host)], it.env)).out).toMatch(/myriarchd\s+after-restore/);
   const finding = await runCheck(restoreCheck(await loadSettings(it.server.configFile), true), 120_000);

@@ -17,7 +17,7 @@ afterAll(async () => {
   await database.drop();
 });
 
-// schedules of one node have their own tests
+// The `controllers` scenario and the fixed-size scenarios have their own tests.
 test.each(SCENARIOS.filter(({ name, isFixed }) => name !== "controllers" && !isFixed))(
   "$name: the run ends in an allowed state [D19][D21][D24][D25]",
   async (scenario) => {

@@ -35,7 +35,7 @@ let chance = 0;
 const wrong: SourceFault[] = [];
 const reports: Promise<void>[] = [];
 const failed: object[] = [];
-/** Answers that the server has not finished. Each download among them counts toward the limit. */
+/** Responses that the server has not finished. Each download among them counts toward the limit. */
 const unfinished = new Set<ServerResponse>();
 /** While it is pending, admitted downloads wait for their first byte. */
 let barrier: Promise<void> = Promise.resolve();
@@ -119,7 +119,7 @@ beforeEach(async () => {
   streams = cached;
   await offer(agent);
 });
-// An unread body keeps its place until the garbage collector finds it, and the next test would be refused with 503.
+// An unread body keeps its download slot until it is garbage collected, so the next test would get 503.
 afterEach(async () => {
   for (const response of unfinished) response.destroy();
   await allFinished();
@@ -310,7 +310,7 @@ describe("a download", () => {
       expect([answer.status, answer.headers.get("retry-after")]).toEqual([503, retryAfter]);
       expect(await answer.json()).toMatchObject({ code: "downloads_busy" });
     }
-    // who only asks how large it is takes no place
+    // A HEAD request uses no download slot.
     expect((await get(token(), {}, undefined, "HEAD")).status).toBe(200);
     opening.resolve();
     expect(await Promise.all(held.map(digestOf))).toEqual([row.sha256, row.sha256]);

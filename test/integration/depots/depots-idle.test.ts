@@ -1,9 +1,9 @@
-/** What an execution costs when there is nothing to do: fifty nodes with one disk each, two thousand artifacts. */
+/** The cost of a replication execution with nothing to do, at 50 nodes with one disk each and 2,000 artifacts. */
 import { expect, test } from "vitest";
 import { measureIdle } from "../../../chaos/depot/idle.ts";
 import { ownServices } from "../../support/own-services.ts";
 
-test("an idle execution at 50 nodes and 2,000 artifacts is 100 requests and less than 10 MB, and no large message [D32]", async () => {
+test("an idle execution at 50 nodes and 2,000 artifacts makes 100 requests, transfers less than 10 MB, and sends no large message [D32]", async () => {
   const { did, requests, wireBytes, largestMessageBytes } = await measureIdle(ownServices());
   expect(did).toMatchObject({ nodes: 50, puts: 0, copies: 0, failed: 0, lost: 0, skipped: [] });
   expect(requests).toBe(100);

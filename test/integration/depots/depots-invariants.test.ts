@@ -84,7 +84,7 @@ test("an attempt that wakes after the generation moved twice changes no node and
   await activity(() => activities.planWork(zombie));
   await stage.fresh("R11 second");
   await stage.execute();
-  // it wakes: configuration, puts, copies, release
+  // The stale execution resumes, and tries each step: configuration, puts, copies and the release of staging.
   for (const node of stage.nodes) {
     const { nodeId } = node;
     expect((await activity(() => activities.probeNode({ ...zombie, node: nodeId }))).answer).toBe("superseded");
@@ -96,7 +96,7 @@ test("an attempt that wakes after the generation moved twice changes no node and
   }
   stage.forget();
   await activity(() => activities.pushStaged(zombie));
-  // side by side, as in an execution: a copy may wait for another one's end
+  // Run in parallel, as a real execution does, because one copy may wait for another to finish.
   await Promise.all(stage.nodes.map(({ nodeId }) => activity(() => activities.pullNode({ ...zombie, node: nodeId }))));
   expect(await activity(() => activities.releaseStaging(zombie))).toBe(0);
   const work = await database.pool.query<{ state: string }>(
@@ -127,7 +127,7 @@ test("after staging is released, losing fewer than three random holders loses no
   }
 });
 
-// last: the other tests need nodes that are not ahead
+// Keep this test last: it leaves a node at a newer generation, which would break the others.
 test("a node that knows a newer generation stops the execution: nothing is moved or released [R26][R27][D10][D12]", async () => {
   await stage.fresh("behind");
   const { epoch, generation } = await readWantedSet(database.pool);

@@ -54,7 +54,7 @@ describe("with the database only", () => {
     await copyMade(database.pool, "d3", sha256, 2);
     expect(await leave("e1")).toEqual([]);
     await givenListing(database.pool, "e2", { d1: [sha256], d2: [sha256], d3: [sha256] });
-    expect(await leave("e1")).toEqual([]); // an execution that the others took no part in proves nothing
+    expect(await leave("e1")).toEqual([]); // the other nodes last responded in e2, so e1 does not count
     expect(await leave("e2")).toEqual(["d1"]);
     expect((await listDepots(database.pool)).map(({ nodeId }) => nodeId)).toEqual(["d2", "d3"]);
     expect(await kinds({ node: "d1" })).toEqual(["draining", "removed"]);
@@ -160,7 +160,7 @@ describe("over real depots", () => {
   test("a draining depot serves, gets nothing new and leaves automatically; re-added, it is refilled", async () => {
     await world.fetch(await world.publish("0.1.0"));
     await world.until("four copies", async () => (await holders("0.1.0")).length === 4);
-    // one of the others dies meanwhile: those that answer decide
+    // Another depot dies during the drain. Only the reachable depots count for completing it.
     await transaction(world.pool, (tx) => drainDepot(tx, "depot-4", BY, new Date()));
     await world.depots[0]?.kill();
     await world.fetch(await world.publish("0.2.0"));
@@ -171,7 +171,7 @@ describe("over real depots", () => {
     const wanted = await readWantedSet(world.pool);
     const files = (await world.depots[3]?.files())?.flat() ?? [];
     expect(files.length).toBeGreaterThan(0); // its files stay where they are
-    expect(wanted.artifacts.filter((sha256) => !files.includes(sha256))).toHaveLength(1); // nothing new came
+    expect(wanted.artifacts.filter((sha256) => !files.includes(sha256))).toHaveLength(1); // it lacks the new artifact
     await world.depots[0]?.start();
     await world.register(world.depots.slice(3));
     await poke();

@@ -236,12 +236,12 @@ test("an artifact missing from a reachable disk never shows as replicated, nor a
   expect([await word(), await matrix()]).toEqual(["unreachable", "???"]);
   const { items } = await get<{ items: { answering: boolean; error: string | null }[] }>("/depots");
   for (const item of items) expect(item).toMatchObject({ answering: false, error: "depot_unreachable: gone" });
-  // it answers again without it
+  // d3 is reachable again, but no longer has the artifact.
   await givenListing(pool, "e2", { d1: [sha256], d2: [sha256], d3: [] });
   expect([await word(), await matrix()]).toEqual(["partial", "##-"]);
 });
 
-test("the history pages by id, of one artifact or of all, with names", async () => {
+test("the replication history names artifacts, can be filtered by artifact, and is paged by ID", async () => {
   const { sha256 } = await given("0.162.0", "one");
   const words = () => transaction(api.database.pool, (tx) => noteWords(tx, MIN_COPIES, api.clock.now));
   await givenListing(api.database.pool, "e1", { d1: [sha256] });

@@ -25,7 +25,7 @@ function clientOf(depot: DepotProcess): DepotClient {
 }
 
 describe("a depot process", () => {
-  test("killed at any point of a put keeps what it had, shows no wrong byte, and takes the artifact afterwards [D1]", async () => {
+  test("killed at any point of a put keeps its files intact, and accepts the artifact after a restart [D1]", async () => {
     group = await startDepots(1);
     const [depot] = group.depots as [DepotProcess];
     let client = clientOf(depot);
@@ -84,7 +84,7 @@ describe("a depot process", () => {
     expect(await wrongNames(second.disks)).toEqual([]);
   });
 
-  test("keeps copies within its configured limit", async () => {
+  test("serves copies within its bandwidth limit", async () => {
     const cap = 2 * 1024 ** 2;
     group = await startDepots(1, { bandwidth: { out: cap } });
     const [depot] = group.depots as [DepotProcess];
@@ -92,12 +92,12 @@ describe("a depot process", () => {
     await clientOf(depot).put(digest(A), fence, A.length, stream(A));
     const stop = new AbortController();
     const copies = { bytes: 0 };
-    // From the very start: later, a stalled reader would count bytes that were sent before the clock was read.
+    // Read the clock before the readers start. Otherwise they could count bytes that were sent before that time.
     const fromMs = performance.now();
     const readers = Array.from({ length: 4 }, () => readAgainAndAgain(depot, copies, stop.signal));
     try {
       await expect.poll(() => copies.bytes).toBeGreaterThan(4 * cap);
-      // a quarter of a second that may be caught up, and one slice for each reader
+      // Allow for the limiter's burst of a quarter of a second, and for one chunk per reader.
       const most = ((performance.now() - fromMs) / 1_000 + 0.25) * cap * 1.05 + 4 * 65_536;
       expect(copies.bytes).toBeLessThan(most);
     } finally {
@@ -128,7 +128,7 @@ describe("a depot process", () => {
   });
 });
 
-/** Copies as another depot would, until `signal`. */
+/** Downloads artifact A repeatedly, as another depot would, until `signal` aborts. */
 async function readAgainAndAgain(depot: DepotProcess, sum: { bytes: number }, signal: AbortSignal): Promise<void> {
   const reader = createDepotReader({ token: TOKENS.read, ...PATIENT });
   while (!signal.aborted) {
@@ -142,7 +142,7 @@ async function readAgainAndAgain(depot: DepotProcess, sum: { bytes: number }, si
   await reader.close();
 }
 
-/** Sends the beginning of a put and then lets the node be ended. */
+/** Sends the first bytes of a put, then calls `end` to kill the node in the middle of the request. */
 async function cutPut(depot: DepotProcess, bytes: Buffer, end: () => Promise<void>): Promise<void> {
   const headers = {
     authorization: `Bearer ${TOKENS.control}`,

@@ -38,7 +38,7 @@ describe("replication over real depots", () => {
       for (const disk of depot.disks) expect(digest(await contentOf(disk, sha256))).toBe(sha256);
     const busy = (await executions()).filter(({ result }) => result.puts + result.copies > 0);
     expect(busy.map(({ result }) => [result.puts, result.copies, result.failed])).toEqual([[3, 1, 0]]);
-    // the folder is empty before the execution that emptied it has ended
+    // The staging folder becomes empty before the execution is recorded as ended.
     const releasing = async () => (await executions()).find(({ result }) => result.released === 1);
     await world.until("that execution has ended", async () => (await releasing()) !== undefined);
     expect((await releasing())?.result.puts).toBe(0);
@@ -51,7 +51,7 @@ describe("replication over real depots", () => {
     });
   });
 
-  test("a node killed in the middle of it and started again gets everything too, and nothing is lost [R8][R32]", async () => {
+  test("a node that is killed during replication gets every artifact after its restart [R8][R32]", async () => {
     world = await createArtifactWorld();
     await world.register();
     await world.startWorker();
@@ -71,7 +71,7 @@ describe("replication over real depots", () => {
       ]);
       return rows.length > 0;
     });
-    // two of three nodes answer: the gate asks for no more than that
+    // Only two of three nodes are reachable, so the readiness check requires only two copies.
     await world.until("both others have all", async () => {
       const ready = await Promise.all(
         refs.map(({ version }) =>
@@ -101,7 +101,7 @@ describe("replication over real depots", () => {
     );
   });
 
-  test("with no copy left the artifact is said to be lost, and fetched again [D29]", async () => {
+  test("an artifact with no copy left is reported as lost, and fetched again [D29]", async () => {
     world = await createArtifactWorld({ depots: 1, minCopies: 1 });
     await world.register();
     const worker = await world.startWorker();

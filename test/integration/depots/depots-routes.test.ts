@@ -72,7 +72,7 @@ const replication = async (): Promise<string> =>
   (await get(`/artifacts/${artifact}`)).json<{ replication: string }>().replication;
 
 describe("artifacts and depots over REST", () => {
-  test("nothing is answered without a credential; adding needs admin", async () => {
+  test("reads need a credential, and adding a depot needs the admin role", async () => {
     for (const url of ["/artifacts", `/artifacts/${artifact}`, "/depots"]) {
       const answer = await api.app.inject({ method: "GET", url: `/api/v1${url}` });
       expect(answer.statusCode).toBe(401);
@@ -127,7 +127,7 @@ describe("artifacts and depots over REST", () => {
       { object: "d1", detail: { kind: "light" } },
     ]);
   });
-  test("adopting needs a reason and a depot that takes it", async () => {
+  test("adopting a depot needs a reason, and fails with 502 if the depot is unreachable", async () => {
     expect((await post("/depots/d1/adopt", {})).statusCode).toBe(400);
     expect((await post("/depots/none/adopt", { reason: "mine" })).statusCode).toBe(404);
     expect((await post("/depots/d1/adopt", { reason: "moved disks" })).json()).toEqual({ nodeId: "d1", adopted: true });

@@ -49,7 +49,7 @@ const outbox = async (): Promise<string[]> =>
     (row) => row.cause,
   );
 
-/** A verified artifact with these bytes, staged on this host if asked. */
+/** Creates a verified artifact with these bytes, and stages it on this host if `staged` is true. */
 async function given(
   version: string,
   bytes: Buffer,
@@ -69,7 +69,7 @@ async function stage(bytes: Buffer): Promise<void> {
   await writeFile(path, bytes);
   await staging.place({ path, sha256: digest(bytes), sizeBytes: bytes.length });
 }
-/** Nodes that listed these digests in an execution at the present generation. */
+/** Records an execution in which these nodes list these digests. Returns the current generation. */
 async function listed(execution: string, nodes: readonly string[], digests: readonly string[]): Promise<number> {
   const at = await readWantedSet(database.pool);
   await openExecution(database.pool, { id: execution, cause: "test", epoch: at.epoch, generation: at.generation });
@@ -94,12 +94,12 @@ const isStaged = (sha256: string): Promise<boolean> =>
   );
 
 describe("the desired artifact set", () => {
-  test("moves with its generation and its outbox row in one transaction, whatever path changes it [R11][R25][D5]", async () => {
+  test("gets a new generation and an outbox row with every kind of change [R11][R25][D5]", async () => {
     const before = await generation();
     const { id, sha256 } = await given("0.1.0", Buffer.from("one"));
     expect(await generation()).toBe(before + 1);
     expect((await outbox()).at(-1)).toBe(`artifact ${id}`);
-    // by hand, by deletion, and by an artifact made only of bytes that were known before
+    // Change the set by a direct update, by adding an artifact with already known bytes, and by a deletion.
     await database.pool.query("update artifacts set wanted = false where id = $1", [id]);
     expect(await generation()).toBe(before + 2);
     await given("0.2.0", Buffer.from("one"));
@@ -109,7 +109,7 @@ describe("the desired artifact set", () => {
     expect([await generation(), (await readWantedSet(database.pool)).artifacts]).toEqual([before + 4, []]);
     expect(await outbox()).toHaveLength(before + 4);
   });
-  test("several changes of one transaction are one generation; a change that is rolled back is none", async () => {
+  test("gets one generation for several changes in a transaction, and none for a rolled-back change", async () => {
     const before = await generation();
     await transaction(database.pool, async (tx) => {
       await tx.query(`insert into artifacts (distribution, version, os, arch, file_name, source_url, sha256, size_bytes, wanted)
@@ -130,9 +130,9 @@ describe("the desired artifact set", () => {
   });
 });
 
-describe("staging is released", () => {
+describe("staged archives", () => {
   const three = ["n1", "n2", "n3"];
-  test("as a whole release, when every artifact of it is listed by enough nodes that answered at this generation [R28][D10]", async () => {
+  test("are released together, once enough nodes list every artifact of the release at this generation [R28][D10]", async () => {
     const one = await given("0.1.0", Buffer.from("linux"), true);
     const other = await given("0.1.0", Buffer.from("darwin"), true, "darwin");
     const first = await listed("e1", three, [one.sha256]);
@@ -144,19 +144,19 @@ describe("staging is released", () => {
   test.each([
     ["two of three nodes", ["n1", "n2"], 3],
     ["no node", [], 1],
-  ])("not with %s [R29][R38]", async (_, nodes, minCopies) => {
+  ])("are kept if listed by %s [R29][R38]", async (_, nodes, minCopies) => {
     const { sha256 } = await given("0.1.0", Buffer.from("linux"), true);
     const at = await listed("e1", nodes, [sha256]);
     expect(await staging.release({ execution: "e1", generation: at, minCopies })).toBe(0);
     expect(await isStaged(sha256)).toBe(true);
   });
-  test("not by copies that were only made, not listed [R38][D10]", async () => {
+  test("are kept if copies were made but no node has listed them yet [R38][D10]", async () => {
     const { sha256 } = await given("0.1.0", Buffer.from("linux"), true);
     const at = await listed("e1", three, []);
     for (const node of three) await copyMade(database.pool, node, sha256, 2);
     expect(await staging.release({ execution: "e1", generation: at, minCopies: 3 })).toBe(0);
   });
-  test("not by an execution of an old generation, after an artifact is deleted and added again [R39][R40][R43][R44][D12]", async () => {
+  test("are not released by an execution of an old generation, after an artifact is deleted and added again [R39][R40][R43][R44][D12]", async () => {
     const bytes = Buffer.from("linux");
     const { sha256, id } = await given("0.1.0", bytes, true);
     const stale = await listed("e1", three, [sha256]);
@@ -164,13 +164,13 @@ describe("staging is released", () => {
     await database.pool.query("update artifacts set wanted = true where id = $1", [id]);
     await stage(bytes); // the same bytes are uploaded again
     expect(await staging.release({ execution: "e1", generation: stale, minCopies: 3 })).toBe(0);
-    // nor when the zombie takes the new generation's number with its old listing
+    // The stale execution also releases nothing if it uses the new generation number with its old listing.
     expect(await staging.release({ execution: "e1", generation: await generation(), minCopies: 3 })).toBe(0);
     expect(await isStaged(sha256)).toBe(true);
     const fresh = await listed("e2", three, [sha256]);
     expect(await staging.release({ execution: "e2", generation: fresh, minCopies: 3 })).toBe(1);
   });
-  test("without leaving a row that has no file, when the same bytes are staged concurrently", async () => {
+  test("keep row and file consistent when the same bytes are staged during a release", async () => {
     const bytes = Buffer.from("linux");
     const { sha256 } = await given("0.1.0", bytes, true);
     for (let round = 0; round < 10; round++) {
@@ -196,7 +196,7 @@ describe("staging is released", () => {
   });
 });
 
-describe("the gate of a wave", () => {
+describe("the artifact readiness check", () => {
   const ask = (minCopies = 3) =>
     artifactReadiness(database.pool, {
       distribution: "otelcol-contrib",

@@ -28,7 +28,7 @@ import { ownServices } from "../../support/own-services.ts";
 import { findProcesses } from "../../../src/embedded/processes.ts";
 import { eventually } from "../../support/eventually.ts";
 
-/** Each starts a server, one of them three times; a busy machine takes its time for that. */
+/** Each test starts a server, and one does so three times, which is slow on a busy machine. */
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 
 let root: string;
@@ -55,7 +55,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(root, { recursive: true, force: true }));
 
-/** A depot that is registered and does not answer, and a server that has taken the upload of a release. */
+/** Each test starts with a registered but unreachable depot, and a server that has staged an uploaded release. */
 beforeEach(async () => {
   database = await createTestDatabase();
   listener = await createListener({ url: database.url, channels: [CHANNELS.artifacts], onError: () => undefined });
@@ -107,12 +107,12 @@ type Server = {
   url: string;
   stagingDir: string;
   start(): Promise<void>;
-  /** Sends a signal to the parent. */
+  /** Sends a signal to the server's parent process. */
   signal(name: "SIGTERM" | "SIGKILL"): void;
-  /** Its exit code, once it has ended. */
+  /** Waits for the server to exit, and returns its exit code. */
   ended(): Promise<number | null>;
   isAlive(): boolean;
-  /** How many run, the roles of a killed parent included. */
+  /** Counts the server's processes, including role processes that outlive a killed parent. */
   processes(): number;
   log(): string;
   end(): Promise<void>;
@@ -178,7 +178,7 @@ async function prepareServer(): Promise<Server> {
     end: async () => {
       if (!made.isAlive()) return;
       made.signal("SIGTERM");
-      // two of a kind that nobody has taken yet are one: the second waits until the first is answered
+      // Pending signals of the same kind are merged, so send the second only after the first was handled.
       const answered = async () => !made.isAlive() || isDraining(log);
       await until("it waits or has ended", answered);
       made.signal("SIGTERM");

@@ -86,7 +86,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     expect([await commitsOf("a"), await commitsOf("b")]).toEqual([[[skipped, 2]], [[first, 2]]]);
   });
 
-  it("says that offers wait for the restore check, and so does the rollout", async () => {
+  it("reports that offers wait for the restore check, as does rollouts show", async () => {
     await w.begin({ a: {} });
     const setWait = (until: string | null) => w.world.pool.query("update restore_check set waits_until = $1", [until]);
     onTestFinished(async () => void (await setWait(null)));
@@ -119,7 +119,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     const undone = await push(only("a", { sampling_initial: 7 }));
     const revert = await w.apply(only("a", {}));
     expect([await resultOf(undone), await resultOf(revert)]).toEqual(["15 reverted", "0 rolled_out"]);
-    // The fleet's newest rollout has nothing to do with it.
+    // The rollback is refused because the fleet's newest rollout does not come from this commit.
     expect(await stop("rollback", revert)).toEqual([1, "refused"]);
   });
 
@@ -143,7 +143,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     expect(await w.hostsWith("detailed")).toEqual(["a1", "a2"]);
   });
 
-  it("goes by content through merges, an amend and force pushes", async () => {
+  it("tracks a commit by its content through merges, an amend and force pushes", async () => {
     const first = await w.begin({ a: { policy: GATED } });
     const merge = async (files: Record<string, string>, ...options: string[]): Promise<string> => {
       await git("checkout", "-qB", "side", first);
@@ -246,7 +246,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     "pause",
     "abort a/1 --commit abcdef0",
     "rollback --commit abcdef0 --to 1",
-  ])("refuses %s", async (line) => expect((await w.myrctl(...line.split(" "))).code).toBe(2));
+  ])("myrctl %s is a usage error", async (line) => expect((await w.myrctl(...line.split(" "))).code).toBe(2));
 });
 
 describe("controls by commit", { timeout: 300_000 }, () => {
@@ -311,7 +311,7 @@ describe("controls by commit", { timeout: 300_000 }, () => {
     expect(await resultOf(commit)).toBe("0 rolled_out");
   });
 
-  it("calls a commit stopped when an older one is rolled back, and undoes no fleet that a commit leaves alone", async () => {
+  it("reports a commit as stopped when an older one is rolled back, and stops no fleet that a commit did not change", async () => {
     await w.begin({ a: {}, b: {} });
     const older = await w.apply(only("a", { verbosity: "detailed" }));
     await w.reaches("a/1", "succeeded");
@@ -349,7 +349,7 @@ describe("controls by commit", { timeout: 300_000 }, () => {
     expect(await resultOf(commit)).toBe("0 rolled_out");
   });
 
-  it("keeps a team to its own fleets, and tells it that others remain", async () => {
+  it("limits a team to its own fleets, and reports that other fleets were not stopped", async () => {
     await w.begin({ a: { policy: GATED }, b: { policy: GATED } });
     const commit = await w.apply(LOUD);
     for (const name of ["a/1", "b/1"]) await w.reaches(name, "waiting_approval");
@@ -462,7 +462,7 @@ describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
     expect(await run("rollback", w.fleet("a"), ...REASON)).toContain(`--commit ${common.slice(0, 12)}`);
   });
 
-  it("holds only the fleets of a head that was stopped before the poll", async () => {
+  it("pauses only the fleets changed by a head commit that was stopped before the poll", async () => {
     await w.begin({ a: {}, b: {} });
     await push(only("a", DETAILED));
     expect(await stop("abort", await push(only("b", DETAILED)))).toEqual([0]);
@@ -471,7 +471,7 @@ describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
     expect(await w.reaches("a/1", "succeeded")).toEqual({ holds: {} });
   });
 
-  it("gives a merge the changes that it brings to the branch", async () => {
+  it("attributes to a merge commit the changes that it brings to the branch", async () => {
     const base = await w.begin({ a: {}, b: {} });
     await commitOn("team-a", base, only("a", DETAILED));
     const ofB = await commitOn("team-b", base, only("b", DETAILED));

@@ -1,4 +1,4 @@
-/** Real API and worker processes that fetch and post as a GitHub App, while the host's API fails. */
+/** Real API and worker processes that fetch and post as a GitHub App, while the Git host's API fails. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import proto from "@temporalio/proto";
@@ -88,7 +88,7 @@ test("rollouts finish while no status can be posted, and the final statuses arri
     await it.client.workflow.getHandle(WORKFLOW_IDS.gitSync).fetchHistory(),
   ];
 
-  // Neither the worker nor the workflow has to survive.
+  // Pending statuses are still posted after the worker stops and the workflow is terminated.
   worker.signal("SIGTERM");
   await worker.exited;
   await workflow.terminate();

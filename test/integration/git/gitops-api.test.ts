@@ -41,7 +41,7 @@ beforeEach(async () => {
 
 const sign = (body: string, key = SECRET): string => `sha256=${createHmac("sha256", key).update(body).digest("hex")}`;
 let sender = 0;
-/** Each delivery from an address of its own: what one test is refused counts for no other. */
+/** Sends each delivery from a new address, so that one test's refusals do not throttle another test. */
 const deliver = (headers: Record<string, string | string[]>, payload: string | Buffer = "{}") =>
   api.app.inject({
     method: "POST",
@@ -71,7 +71,7 @@ describe("webhook", () => {
     ["a signature one digit too long", { "x-hub-signature-256": `${right}0` }],
     ["a signature without its algorithm", { "x-hub-signature-256": right.slice("sha256=".length) }],
     ["a signature that says SHA-1", { "x-hub-signature-256": right.replace("sha256", "sha1") }],
-    ["a signature of the right length that is no hex", { "x-hub-signature-256": `sha256=${"z".repeat(64)}` }],
+    ["a signature of the right length that is not hex", { "x-hub-signature-256": `sha256=${"z".repeat(64)}` }],
     ["a signature with another secret", { "x-hub-signature-256": sign("{}", "other") }],
     ["a signature of another body", { "x-hub-signature-256": sign("{ }") }],
     ["the header twice, both right", { "x-hub-signature-256": [right, right] }],
@@ -80,8 +80,8 @@ describe("webhook", () => {
     ["SHA-1 only", { "x-hub-signature": `sha1=${createHmac("sha1", SECRET).update("{}").digest("hex")}` }],
     ["a wrong token", { "x-gitlab-token": "nope" }],
     ["an empty token", { "x-gitlab-token": "" }],
-    ["a token that begins right", { "x-gitlab-token": SECRET.slice(0, -1) }],
-    ["a token that goes on", { "x-gitlab-token": `${SECRET}x` }],
+    ["a truncated token", { "x-gitlab-token": SECRET.slice(0, -1) }],
+    ["a token with an extra character", { "x-gitlab-token": `${SECRET}x` }],
     ["the token twice, both right", { "x-gitlab-token": [SECRET, SECRET] }],
     ["two tokens in one header", { "x-gitlab-token": `${SECRET}, ${SECRET}` }],
     ["a wrong token beside a right signature", { "x-gitlab-token": "nope", "x-hub-signature-256": right }],
@@ -90,20 +90,23 @@ describe("webhook", () => {
     ["both wrong", { "x-gitlab-token": "nope", "x-hub-signature-256": sign("{ }") }],
     ["an API token of an admin", {}],
   ];
-  test.each(refused)("%s: 401, no sync, no stack trace [G37]", async (what, headers) => {
-    const more = what.includes("admin") ? api.as.admin : {};
-    const answer = await deliver({ ...headers, ...more });
-    expect(answer.statusCode).toBe(401);
-    expect(answer.json()).toMatchObject({ code: "unauthenticated" });
-    expect(answer.body).not.toMatch(/ at .*\.ts|planted/);
-    expect(poked).toEqual([]);
-    expect((await readGitopsState(pool)).deliveryAt).toBeNull();
-  });
+  test.each(refused)(
+    "a delivery with %s gets 401 without a stack trace, and starts no sync [G37]",
+    async (what, headers) => {
+      const more = what.includes("admin") ? api.as.admin : {};
+      const answer = await deliver({ ...headers, ...more });
+      expect(answer.statusCode).toBe(401);
+      expect(answer.json()).toMatchObject({ code: "unauthenticated" });
+      expect(answer.body).not.toMatch(/ at .*\.ts|planted/);
+      expect(poked).toEqual([]);
+      expect((await readGitopsState(pool)).deliveryAt).toBeNull();
+    },
+  );
 
   const NOW_S = Date.parse("2026-11-29T02:00:00Z") / 1_000;
   const KEY = Buffer.alloc(32, 0xfb);
   const SIGNING_TOKEN = `whsec_${KEY.toString("base64")}`;
-  /** As GitLab signs `{}` with a signing token. */
+  /** The headers with which GitLab signs the body `{}` when it has a signing token. */
   const standard = (id: string, timeS = NOW_S, key: Buffer = KEY) => ({
     "webhook-id": id,
     "webhook-timestamp": String(timeS),
@@ -144,7 +147,7 @@ describe("webhook", () => {
     ],
     ["a signature for another id", 401, { ...standard("i"), "webhook-id": "j" }],
     ["a signature with another key", 401, standard("k", NOW_S, Buffer.alloc(32))],
-  ])("%s: %i", async (_, status, headers) => {
+  ])("a delivery authenticated by %s gets %i", async (_, status, headers) => {
     secret = `${SECRET}\naccept: ${SIGNING_TOKEN}`;
     expect((await deliver(headers)).statusCode).toBe(status);
     expect(poked).toHaveLength(status === 202 ? 1 : 0);
@@ -163,13 +166,13 @@ describe("webhook", () => {
     expect((await deliver(standard("empty", NOW_S, Buffer.alloc(0)))).statusCode).toBe(401);
   });
 
-  test("hex digits may be upper case, a wrong SHA-1 beside a right signature does not count, header names have no case", async () => {
+  test("ignores the case of hex digits and header names, and a wrong SHA-1 beside a valid signature", async () => {
     const upper = `sha256=${sign("{}").slice("sha256=".length).toUpperCase()}`;
     expect((await deliver({ "x-hub-signature-256": upper })).statusCode).toBe(202);
     expect((await deliver({ "X-Hub-Signature-256": right, "x-hub-signature": "sha1=00" })).statusCode).toBe(202);
   });
 
-  test("the signature is over the raw bytes: other spacing, other escapes, bytes that are no UTF-8 [G37]", async () => {
+  test("verifies the signature over the raw bytes, including whitespace and invalid UTF-8 [G37]", async () => {
     const spaced = '{ "a":1 }';
     expect((await deliver({ "x-hub-signature-256": sign('{"a":1}') }, spaced)).statusCode).toBe(401);
     expect((await deliver({ "x-hub-signature-256": sign(spaced) }, spaced)).statusCode).toBe(202);
@@ -178,7 +181,7 @@ describe("webhook", () => {
     expect((await deliver({ "x-hub-signature-256": `sha256=${hex}` }, odd)).statusCode).toBe(202);
   });
 
-  test("a rotated secret counts from the next delivery on, without a restart", async () => {
+  test("a rotated secret applies to the next delivery, without a restart", async () => {
     expect((await deliver({ "x-gitlab-token": "rotated-webhook-secret" })).statusCode).toBe(401);
     secret = "rotated-webhook-secret\n";
     expect((await deliver({ "x-gitlab-token": "rotated-webhook-secret" })).statusCode).toBe(202);
@@ -190,7 +193,7 @@ describe("webhook", () => {
     ["no header", {}, "{}"],
     ["another content type", { "content-type": "text/plain" }, "x"],
     ["a large body", {}, Buffer.alloc(1024 ** 2 + 1, 32)],
-  ])("without a configured secret it does not exist: %s", async (_, headers, body) => {
+  ])("without a configured secret, a delivery with %s gets 404", async (_, headers, body) => {
     for (const none of [undefined, "", " \n"]) {
       secret = none;
       const answer = await deliver(headers, body);
@@ -203,7 +206,7 @@ describe("webhook", () => {
     expect((await deliver({ "content-type": "text/plain" }, "x")).statusCode).toBe(401);
   });
 
-  test("over 1 MiB: 413; not JSON: 415", async () => {
+  test("a body over 1 MiB gets 413, and a body that is not JSON gets 415", async () => {
     const big = Buffer.alloc(1024 ** 2 + 1, 32);
     expect((await deliver({ "x-gitlab-token": SECRET }, big)).statusCode).toBe(413);
     expect((await deliver({ "x-gitlab-token": SECRET, "content-type": "text/plain" }, "x")).statusCode).toBe(415);
@@ -244,7 +247,7 @@ describe("webhook", () => {
     expect(api.log.join("\n")).not.toContain("planted-webhook");
   });
 
-  test("over the rate limit: 429 with Retry-After [G38]", async () => {
+  test("a delivery over the rate limit gets 429 with Retry-After [G38]", async () => {
     // The minute in which deliveries are counted began in an earlier test, and must not end in this one.
     vi.useFakeTimers({ toFake: ["Date"] });
     onTestFinished(() => void vi.useRealTimers());
@@ -320,7 +323,7 @@ describe("notifications", () => {
         key: `k:${n}`,
         kind: n === 2 ? "copy_corrupt" : "invalid_revision",
         at,
-        data: { n } as never, // what it is about does not matter here
+        data: { n } as never, // the content does not matter here
       });
     expect(await Promise.all([note(1), note(1), note(1)])).toContain(true);
     expect([await note(1), await note(2), await note(3)]).toEqual([false, true, true]);

@@ -41,7 +41,7 @@ const applied = (world: GitSyncWorld, commit: string): Promise<unknown> =>
     return appliedCommit === commit && (await world.woken()).includes(`snapshot ${commit}`);
   });
 
-/** The first worker dies at `killAt`; the second starts when it is dead. */
+/** Runs `check` with a worker that dies at `killAt`. `next` waits for that, and starts a replacement. */
 async function killed(killAt: KillAt, check: (world: GitSyncWorld, next: () => Promise<void>) => Promise<void>) {
   const world = await worlds.open();
   try {
@@ -59,12 +59,12 @@ async function killed(killAt: KillAt, check: (world: GitSyncWorld, next: () => P
 
 const points: KillAt["point"][] = ["begun", "uncommitted", "unanswered"];
 
-describe("killed while a valid commit is taken over", () => {
+describe("a worker is killed while it applies a valid commit", () => {
   const table = (["fetchRevision", "validateRevision", "applyRevision"] as const).flatMap((activity) =>
     points.map((point) => ({ activity, point })),
   );
   test.each(table)(
-    "$activity, $point: one snapshot, one audit row, the planner woken once [G49]",
+    "in $activity at $point: the commit is stored, audited and signaled to the planner once [G49]",
     async (killAt) => {
       await killed(killAt, async (world, next) => {
         const one = await world.repository.push("one", FILES);
@@ -82,9 +82,9 @@ describe("killed while a valid commit is taken over", () => {
   );
 });
 
-describe("killed while an invalid commit is refused", () => {
+describe("a worker is killed while it rejects an invalid commit", () => {
   test.each(points)(
-    "validateRevision, %s: one notification, and what comes after it is applied",
+    "in validateRevision at %s: one notification is created, and the next valid commit is applied",
     async (point) => {
       await killed({ activity: "validateRevision", point }, async (world, next) => {
         const bad = await world.repository.push("bad", { ...FILES, "fleets/bad.yaml": "kind: [\n" });
@@ -101,9 +101,9 @@ describe("killed while an invalid commit is refused", () => {
   );
 });
 
-describe("killed while a failed sync is recorded", () => {
+describe("a worker is killed while it records a failed sync", () => {
   test.each(points)(
-    "recordSyncFailure, %s: the reason is shown, and the next poll applies",
+    "in recordSyncFailure at %s: the error is shown, and the next poll applies the commit",
     async (point) => {
       await killed({ activity: "recordSyncFailure", point }, async (world, next) => {
         const one = await world.repository.push("one", FILES);
@@ -156,7 +156,7 @@ test("a snapshot whose signal was lost is planned by the planner's watchdog [G49
     await world.hosts.add("h0");
     await world.startWorker();
     await world.commit("0.160.0");
-    // the host has this version: what is planned is only the standing catch-up, number 0
+    // The host already runs this version, so the plan creates only the catch-up (rollout 0).
     await world.until("the first plan", async () => (await world.rollout(0).catch(() => undefined)) !== undefined);
     const { rows } = await world.pool.query<{ objects: string }>(
       "select objects::text from snapshots order by generation desc limit 1",
@@ -164,7 +164,7 @@ test("a snapshot whose signal was lost is planned by the planner's watchdog [G49
     const objects = JSON.parse((rows[0]?.objects ?? "").replaceAll("0.160.0", "0.161.0")) as Parameters<
       typeof applySnapshot
     >[2];
-    // what an apply leaves behind when its worker dies before it signals
+    // Simulate a worker that stored a snapshot and died before it signaled the planner.
     await applySnapshot(world.pool, "f".repeat(40), objects);
     await world.until(
       "the plan of the new snapshot",

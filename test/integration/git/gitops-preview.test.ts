@@ -60,7 +60,7 @@ beforeAll(async () => {
   });
   await insertHosts(api.database.pool);
   await api.database.pool.query("delete from wanted");
-  // everything that OpAMP knows
+  // Give the agents every OpAMP capability.
   await api.database.pool.query("update agents set capabilities = 65535");
 });
 afterAll(async () => {
@@ -103,7 +103,7 @@ describe("the revision to preview", () => {
     expect((await ask(undefined, {})).statusCode).toBe(401);
   });
 
-  test("a branch, a tag or a commit", async () => {
+  test("can be a branch, a tag or a commit", async () => {
     await repository.git("checkout", "-q", "-b", "next");
     await repository.write({ "config/fleet.yaml": fleet("0.163.0") });
     await repository.git("commit", "-q", "-a", "-m", "to 0.163.0");
@@ -119,7 +119,7 @@ describe("the revision to preview", () => {
     expect(await preview()).toMatchObject({ commit: first });
   });
 
-  test("files in place of a revision, as a working tree has them", async () => {
+  test("can be replaced by the files of a working tree", async () => {
     const files = [
       { path: "fleet.yaml", content: fleet("0.164.0") },
       { path: "base.yaml", content: BLUEPRINT },
@@ -142,15 +142,15 @@ describe("the revision to preview", () => {
     ["a revision and files", { revision: "main", files: [] }, 400, "invalid_request"],
     ["an unknown field", { commit: "main" }, 400, "invalid_request"],
     ["a revision that the remote does not have", { revision: "nowhere" }, 404, "not_found"],
-    ["one that git would read as an option", { revision: "--upload-pack=touch" }, 400, "invalid_request"],
-  ])("%s is refused and says why", async (_, payload, status, code) => {
+    ["a revision that git would read as an option", { revision: "--upload-pack=touch" }, 400, "invalid_request"],
+  ])("%s is refused with an error code", async (_, payload, status, code) => {
     const answer = await ask(payload);
     expect([answer.statusCode, answer.json()]).toMatchObject([status, { code }]);
     expect(answer.body).not.toContain(PLANTED);
   });
 });
 
-test("the plan names the applied commit, and the warnings that it does not have", async () => {
+test("the plan names the applied commit, and lists the warnings that are new since that commit", async () => {
   const { pool } = api.database;
   const previewOf = (blueprint: string) =>
     preview({
@@ -198,7 +198,7 @@ test("with the remote unreachable, only previously applied commits can be planne
   }
 });
 
-/** The objects of the first commit, as the sync keeps them. */
+/** The objects of the first commit, in the form in which the sync stores them. */
 async function createdObjects(): Promise<{ kind: string; name: string; metadata: object; spec: object }[]> {
   const { SPECS } = await import("../../../src/domain/gitops/kinds.ts");
   const target = { selector: {}, blueprint: "base", version: { target: "0.162.0" } };

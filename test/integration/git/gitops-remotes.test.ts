@@ -67,7 +67,7 @@ afterEach(async () => {
   await repository.remove();
 });
 
-/** A worker with the settings as they are now. */
+/** Simulates a worker restart with these settings changed, and rebinds `sync` to the new worker. */
 function restart(changes: Partial<GitRemoteSettings> = {}): void {
   settings = { ...settings, ...changes };
   const activities = createGitopsActivities({
@@ -80,7 +80,7 @@ function restart(changes: Partial<GitRemoteSettings> = {}): void {
   });
   const run = <A extends unknown[], R>(activity: (...args: A) => Promise<R>, ...args: A): Promise<R> =>
     new MockActivityEnvironment().run(activity, ...args);
-  // one round of the workflow
+  // Runs the activities of one iteration of the sync workflow.
   sync = async () => {
     try {
       const revision = await run(activities.fetchRevision, { again: false });
@@ -111,7 +111,10 @@ const clones = (): string[] => (existsSync(settings.cloneDir) ? readdirSync(sett
 const clone = (...path: string[]): string =>
   join(settings.cloneDir, clones().find((it) => it.endsWith(".git")) ?? "", ...path);
 
-/** The whole of a fault: what was in force stays, the reason says what to do, and the next poll after it applies. */
+/**
+ * Asserts that `fault` fails the sync with an error matching `says` and keeps the applied snapshot, and that the sync
+ * recovers after `mend`.
+ */
 async function survives(says: RegExp, fault: () => unknown, mend: () => unknown): Promise<void> {
   const good = (await state()).appliedCommit;
   await fault();
@@ -121,7 +124,7 @@ async function survives(says: RegExp, fault: () => unknown, mend: () => unknown)
   expect(during.errorMessage).toMatch(says);
   await mend();
   const next = await push();
-  // what was damaged here is thrown away by the first of them
+  // The first sync may fail and discard a damaged clone. Then the second must succeed.
   const outcome = await sync();
   if (outcome === "failed") expect(await sync()).toBe("applied");
   else expect(outcome).toBe("applied");
@@ -129,7 +132,7 @@ async function survives(says: RegExp, fault: () => unknown, mend: () => unknown)
   expect(clones().filter((name) => name.endsWith(".part"))).toEqual([]);
 }
 
-/** Command lines of git and its helpers that name `text`. */
+/** Returns the PID and command line of each git or helper process whose arguments contain `text`. */
 const processesWith = (text: string): string[] =>
   readdirSync("/proc")
     .filter((pid) => /^\d+$/.test(pid))
@@ -138,7 +141,7 @@ const processesWith = (text: string): string[] =>
         const line = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
         return /^(?:\S*\/)?(?:git|ssh|git-remote-\w+) /.test(line) && line.includes(text) ? [`${pid} ${line}`] : [];
       } catch {
-        return []; // it ended meanwhile
+        return []; // the process has exited
       }
     });
 
@@ -215,13 +218,13 @@ describe("repositories on this machine", () => {
       () => restart({ cloneDir: join(repository.folder, "clones") }),
     ],
   ];
-  test.each(faults)("%s [G51]", async (_, says, fault, mend) => {
+  test.each(faults)("the sync fails with advice if %s, and recovers afterwards [G51]", async (_, says, fault, mend) => {
     await push();
     expect(await sync()).toBe("applied");
     await survives(says, fault, mend);
   });
 
-  test("a repository without a commit is no empty revision [G51]", async () => {
+  test("a repository without commits fails the sync, instead of being applied as empty [G51]", async () => {
     expect(await sync()).toBe("failed");
     expect(await state()).toMatchObject({ state: "error", errorCode: "sync_failed", appliedCommit: null });
     expect((await state()).errorMessage).toEqual(mentioning("empty"));
@@ -289,11 +292,11 @@ describe("the clone", () => {
 
   const damages: [string, () => unknown][] = [
     ["its HEAD is empty", () => writeFile(clone("HEAD"), "")],
-    ["its configuration is no configuration", () => writeFile(clone("config"), "[core\n")],
+    ["its config file is malformed", () => writeFile(clone("config"), "[core\n")],
     ["its objects are gone", () => rm(clone("objects"), { recursive: true })],
     ["its shallow file is garbage", () => writeFile(clone("shallow"), "garbage\n")],
-    ["its head names nothing", () => writeFile(clone("refs/myriarch/head"), `${"1".repeat(40)}\n`)],
-    ["its head is cut", () => writeFile(clone("refs/myriarch/head"), "12")],
+    ["its head ref names an unknown commit", () => writeFile(clone("refs/myriarch/head"), `${"1".repeat(40)}\n`)],
+    ["its head ref is truncated", () => writeFile(clone("refs/myriarch/head"), "12")],
     [
       "it is a file",
       async () => {
@@ -304,7 +307,7 @@ describe("the clone", () => {
     ],
     ["it is gone", () => rm(clone(), { recursive: true })],
   ];
-  test.each(damages)("%s: the second poll applies at the latest", async (_, damage) => {
+  test.each(damages)("recovers within two polls if %s", async (_, damage) => {
     const good = await push();
     await sync();
     await damage();
@@ -338,39 +341,42 @@ describe("the clone", () => {
     for (let round = 0; round < 15; round += 1) await push();
     const last = await push();
     for (const { said } of await Promise.all(workers)) expect(said).toHaveLength(15);
-    // each had its own; the next process removes them
+    // Each worker had its own clone. The next process removes those clones.
     expect((await ended(fetcher())).said[0]).toContain(last);
     expect(clones()).toHaveLength(1);
   });
 
-  test.each(["git", "the worker"])("%s is killed in the middle of a clone", async (who) => {
-    await push();
-    const server = await createPlainGitServer(repository.bare);
-    try {
-      server.behave({ kind: "silent", afterBytes: 400 });
-      const stalled = server.stalled();
-      restart({ url: server.url });
-      const child = who === "git" ? undefined : fetcher();
-      const running = who === "git" ? sync() : undefined;
-      await stalled;
-      expect(clones().map((name) => name.replace(/.*\./, ""))).toEqual(["part"]);
-      expect(processesWith(String(server.port))).not.toEqual([]);
-      if (child !== undefined) {
-        child.kill("SIGKILL");
-        await once(child, "exit");
-      } else {
-        for (const line of processesWith(String(server.port))) process.kill(Number.parseInt(line, 10), "SIGKILL");
-        expect(await running).toBe("failed");
-        expect((await state()).errorMessage).toContain("SIGKILL");
+  test.each(["git", "the worker"])(
+    "the next sync succeeds after %s is killed in the middle of a clone",
+    async (who) => {
+      await push();
+      const server = await createPlainGitServer(repository.bare);
+      try {
+        server.behave({ kind: "silent", afterBytes: 400 });
+        const stalled = server.stalled();
+        restart({ url: server.url });
+        const child = who === "git" ? undefined : fetcher();
+        const running = who === "git" ? sync() : undefined;
+        await stalled;
+        expect(clones().map((name) => name.replace(/.*\./, ""))).toEqual(["part"]);
+        expect(processesWith(String(server.port))).not.toEqual([]);
+        if (child !== undefined) {
+          child.kill("SIGKILL");
+          await once(child, "exit");
+        } else {
+          for (const line of processesWith(String(server.port))) process.kill(Number.parseInt(line, 10), "SIGKILL");
+          expect(await running).toBe("failed");
+          expect((await state()).errorMessage).toContain("SIGKILL");
+        }
+        await eventually("no git is left", () => processesWith(String(server.port)).length === 0);
+        server.behave({ kind: "serve" });
+        expect(await sync()).toBe("applied");
+        expect(clones().map((name) => name.replace(/.*\./, ""))).toEqual(["git"]);
+      } finally {
+        await server.close();
       }
-      await eventually("no git is left", () => processesWith(String(server.port)).length === 0);
-      server.behave({ kind: "serve" });
-      expect(await sync()).toBe("applied");
-      expect(clones().map((name) => name.replace(/.*\./, ""))).toEqual(["git"]);
-    } finally {
-      await server.close();
-    }
-  });
+    },
+  );
 
   test.skipIf(noTmpfs)(
     "a full disk is reported and keeps the applied snapshot; with space the next poll applies [G51]",
@@ -380,7 +386,7 @@ describe("the clone", () => {
       const small = await mkdtemp(join(tmpdir(), "myriarch-small-"));
       execFileSync("mount", ["-t", "tmpfs", "-o", "size=1m", "tmpfs", small]);
       try {
-        // random text does not compress
+        // Random text, so that Git cannot compress it.
         const noise = execFileSync("sh", ["-c", "head -c 1500000 /dev/urandom | base64 -w 70 | sed 's/^/# /'"], {
           maxBuffer: 2 ** 23,
         }).toString();
@@ -390,7 +396,7 @@ describe("the clone", () => {
           () => restart({ cloneDir: small }),
           () => execFileSync("mount", ["-o", "remount,size=64m", small]),
         );
-        // and full again, with a clone that is there
+        // Fill the disk again, this time with an existing clone.
         await survives(
           /disk of gitops\.cloneDir is full/,
           async () => {
@@ -410,7 +416,7 @@ describe("the clone", () => {
 describe.skipIf(noSsh)("over SSH", () => {
   let server: SshGitServer;
   let keys: { private: string; public: string };
-  // a path that ssh would split and expand
+  // The space and `%h` check the quoting: ssh would otherwise split and expand the path.
   const file = (name: string): string => join(repository.folder, "with space %h", name);
   const writeKey = async (text: string, mode = 0o600): Promise<void> => {
     await rm(file("key"), { force: true });
@@ -458,12 +464,7 @@ describe.skipIf(noSsh)("over SSH", () => {
       () => server.allow(keys.public),
     ],
     ["a key that others may read", /mode 0600/, () => writeKey(keys.private, 0o644), () => writeKey(keys.private)],
-    [
-      "a key file that is no key",
-      /sshKeyFile cannot be used/,
-      () => writeKey("no key\n"),
-      () => writeKey(keys.private),
-    ],
+    ["a malformed key file", /sshKeyFile cannot be used/, () => writeKey("no key\n"), () => writeKey(keys.private)],
     ["no key file", /sshKeyFile cannot be used/, () => rm(file("key")), () => writeKey(keys.private)],
     [
       "an unknown host key",
@@ -501,12 +502,12 @@ describe.skipIf(noSsh)("over SSH", () => {
       },
     ],
   ];
-  test.each(faults)("%s", async (_, says, fault, mend) => {
+  test.each(faults)("%s fails the sync with advice, and the sync recovers", async (_, says, fault, mend) => {
     await survives(says, fault, mend);
     expect((await state()).errorMessage).toBeNull();
   });
 
-  test("the key is in no message", async () => {
+  test("the error message does not contain the private key", async () => {
     await writeKey(createSshKey().private);
     await sync();
     const [, body = ""] = keys.private.split("\n");
@@ -525,7 +526,7 @@ describe("over HTTPS", () => {
     server = await createHttpsGitServer(repository.bare);
     server.allow(basic(PLANTED));
     token = PLANTED;
-    // the machine's own may name another authority
+    // The environment may already point Git at another certificate authority.
     vi.stubEnv("GIT_SSL_CAINFO", undefined);
     vi.stubEnv("SSL_CERT_FILE", server.caFile);
     restart({ url: server.url, timeoutMs: 120_000, credentials: { token: async () => token ?? "" } });
@@ -601,7 +602,7 @@ describe("over HTTPS", () => {
       () => server.answer(undefined),
     ],
     [
-      "an authority that nobody trusts",
+      "an untrusted certificate authority",
       /certificate is not trusted: set SSL_CERT_FILE/,
       () => vi.stubEnv("SSL_CERT_FILE", undefined),
       () => vi.stubEnv("SSL_CERT_FILE", server.caFile),
@@ -629,16 +630,19 @@ describe("over HTTPS", () => {
       },
     ],
   ];
-  test.each(faults)("%s; the token is in no message", async (_, says, fault, mend) => {
-    await survives(says, fault, async () => {
-      const { errorMessage } = await state();
-      expect(errorMessage).not.toMatch(/planted|wrong-token/);
-      expect(errorMessage).not.toContain(basic(PLANTED).slice(6));
-      await mend();
-    });
-  });
+  test.each(faults)(
+    "%s fails the sync without leaking the token, and the sync recovers",
+    async (_, says, fault, mend) => {
+      await survives(says, fault, async () => {
+        const { errorMessage } = await state();
+        expect(errorMessage).not.toMatch(/planted|wrong-token/);
+        expect(errorMessage).not.toContain(basic(PLANTED).slice(6));
+        await mend();
+      });
+    },
+  );
 
-  test("a redirect to another origin gets no request, and the message says what to write", async () => {
+  test("a redirect to another origin is not followed, and the error says how to fix gitops.url", async () => {
     const other = await createHttpsGitServer(repository.bare);
     try {
       await survives(

@@ -34,7 +34,7 @@ afterEach(() => repository.remove());
 
 type Judged = Judgement & { commit: string; issues: Issue[]; objects: number | undefined };
 
-/** Fetched, judged and stored as the server does it. */
+/** Fetches, validates and stores the repository's head with the server's activities. */
 async function serverJudges(path: string): Promise<Judged> {
   const environment = new MockActivityEnvironment();
   const run = <A extends unknown[], R>(activity: (...args: A) => Promise<R>, ...args: A): Promise<R> =>
@@ -75,7 +75,7 @@ const fleet = (more = ""): string => object("Fleet", "a", `{selector: {}, bluepr
 const SAMPLE = "name: s\nattributes: {host.name: s}\n";
 const GOOD = { "blueprints/base.yaml": blueprint(), "fleets/a.yaml": fleet(), "samples/agents/s.yaml": SAMPLE };
 
-/** Name, files over the good ones, the codes that are expected. */
+/** Each case has a name, files that add to or replace those of `GOOD`, and the expected issue codes. */
 const CASES: [string, Record<string, string>, string[]][] = [
   ["a good repository", {}, []],
   [
@@ -129,7 +129,7 @@ const CASES: [string, Record<string, string>, string[]][] = [
     ["duplicate_entry"],
   ],
   [
-    "a sample that is none",
+    "an invalid sample agent",
     { "samples/agents/s.yaml": "name: s\nattributs: {}\n" },
     ["unknown_field", "no_sample_agent"],
   ],
@@ -147,9 +147,9 @@ const CASES: [string, Record<string, string>, string[]][] = [
 describe.each([
   ["at the root", ""],
   ["below gitops.path", "deploy/fleets"],
-])("%s", (_, path) => {
+])("files %s", (_, path) => {
   test.each(path === "" ? CASES : CASES.slice(0, 6))(
-    "%s: the server and myrctl find the same [G41]",
+    "the server and myrctl report the same issues for %s [G41]",
     async (_, files, codes) => {
       const placed = Object.entries({ ...GOOD, ...files }).map(([name, text]) => [join(path, name), text]);
       const commit = await repository.push("case", Object.fromEntries(placed) as Record<string, string>);
@@ -157,7 +157,7 @@ describe.each([
     },
   );
 
-  test("a symbolic link", async () => {
+  test("the server and myrctl both reject a symbolic link", async () => {
     const placed = Object.entries(GOOD).map(([name, text]) => [join(path, name), text]);
     await repository.write(Object.fromEntries(placed) as Record<string, string>);
     await symlink("/etc/passwd", join(repository.work, path, "link.yaml"));
@@ -166,7 +166,7 @@ describe.each([
   });
 });
 
-test("a submodule, checked out or not, until the ignore file lists it", async () => {
+test("a submodule is an issue, checked out or not, until the ignore file lists it", async () => {
   await repository.push("first", GOOD);
   await repository.git("-c", "protocol.file.allow=always", "submodule", "add", "-q", repository.url, "vendor/.theme");
   const commit = await repository.push("submodule");

@@ -64,7 +64,7 @@ const run = <A extends unknown[], R>(activity: (...args: A) => Promise<R>, ...ar
   environment.run(activity, ...args);
 const fetch = (again = false): Promise<Fetched> => run(activities.fetchRevision, { again });
 const apply = (revision: Fetched): Promise<Applied> => run(activities.applyRevision, revision);
-/** One round of the workflow's stages. */
+/** Runs the activities of one iteration of the sync workflow. */
 async function sync(): Promise<"unchanged" | "rejected" | Applied> {
   const revision = await fetch();
   if (revision.unchanged) return "unchanged";
@@ -165,13 +165,13 @@ test("a manual sync validates a rejected head again, without a second notificati
   expect(await notifications()).toHaveLength(1);
 });
 
-test("a revision that comes back is not announced again; warnings are stored with the revision and shown [G50]", async () => {
+test("an invalid revision that becomes the head again does not notify twice; warnings are stored with a revision [G50]", async () => {
   const bad = await repository.push("bad", { "fleets/new.yaml": "a: [\n" });
   await sync();
   await repository.git("rm", "-q", "fleets/new.yaml");
   const good = await repository.push("good", FILES);
   expect(await sync()).toMatchObject({ applied: true });
-  // no sample agent: a warning, which does not block
+  // A missing sample agent is only a warning, so the commit was applied.
   expect(await readIssues(database.pool, good)).toMatchObject([{ code: "no_sample_agent", severity: "warning" }]);
   await repository.git("push", "-q", "--force", "origin", `${bad}:main`);
   expect(await sync()).toBe("rejected");
@@ -248,7 +248,7 @@ test("an unreachable repository is sync_failed and keeps the snapshot; when it i
   expect(await readGitopsState(database.pool)).toMatchObject({ state: "ok", errorCode: null });
 });
 
-test("a failed fetch after a refused revision says so, and then shows the refusal again [G51]", async () => {
+test("a fetch error replaces the error of an invalid revision only until the next successful fetch [G51]", async () => {
   await repository.push("bad", { "fleets/new.yaml": "a: [\n" });
   await sync();
   await run(activities.recordSyncFailure, { message: "away" });
@@ -257,7 +257,7 @@ test("a failed fetch after a refused revision says so, and then shows the refusa
   expect(await readGitopsState(database.pool)).toMatchObject({ state: "error", errorCode: "invalid_revision" });
 });
 
-test("an apply that comes late, twice or after another one changes nothing more", async () => {
+test("a repeated apply changes nothing, even after a newer commit was applied", async () => {
   await repository.push("one", FILES);
   const late = await fetch();
   await run(activities.validateRevision, late);
@@ -277,7 +277,7 @@ test("an apply that comes late, twice or after another one changes nothing more"
 });
 
 test("exactly one of two concurrent applies takes effect [G46]", async () => {
-  // a message of its own: the same files in the same second are the same commit as another test's
+  // Use a unique message. The same files and message in the same second would give another test's commit ID.
   await repository.push("applied by several", FILES);
   const revision = await fetch();
   await run(activities.validateRevision, revision);
@@ -312,7 +312,7 @@ test("locks that a dead git left do not stop the sync", async () => {
   expect(await sync()).toMatchObject({ applied: true, changed: 1 });
 });
 
-test("a worker that stops ends its git at once, and the repository is not blamed", async () => {
+test("a stopping worker cancels its fetch without recording a sync failure", async () => {
   await repository.push("one", FILES);
   const fetching = run(activities.fetchRevision, { again: false });
   environment.cancel();

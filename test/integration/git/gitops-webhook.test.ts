@@ -28,7 +28,7 @@ import { quietRuntime } from "../../support/workflows/quiet-runtime.ts";
 import { patientClient } from "../../support/patient-client.ts";
 
 const SECRET = "planted-webhook-secret";
-/** Nothing here may wait for it, but for the last test. */
+/** Long, so that no poll can make a test pass. Only the last test shortens it. */
 let pollMs = 600_000;
 
 let folder: DataFolder;
@@ -44,15 +44,15 @@ let stop: () => void = () => undefined;
 let bundle: Awaited<ReturnType<typeof bundleSync>>;
 let secretFile: string;
 let fetches = 0;
-/** Temporal is stopped, so only the deadline ends a poke. */
+/** True while Temporal is stopped. Wake signals then use the normal deadline, so that they fail promptly. */
 let isAway = false;
-/** What the next fetches wait for. */
+/** Fetches block until this promise resolves. */
 let hold: Promise<void> = Promise.resolve();
 
 beforeAll(async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "myriarch-webhook-"));
   folder = await openDataFolder(dataDir, () => undefined);
-  // a server of its own: one test takes it away
+  // This file has its own Temporal server, because one test stops it.
   temporal = await start();
   bundle = await bundleSync();
   repository = await createGitRepository();
@@ -160,7 +160,7 @@ test("a push's delivery starts the sync without a poll, and its commit is applie
   expect((await readGitopsState(pool)).deliveryAt).toBeNull();
 });
 
-test("a hundred deliveries at once are one sync, or two: one that runs and one after it [G36]", async () => {
+test("a hundred concurrent deliveries cause at most two syncs [G36]", async () => {
   const commit = await push();
   fetches = 0;
   let release: () => void = () => undefined;
@@ -169,17 +169,17 @@ test("a hundred deliveries at once are one sync, or two: one that runs and one a
   expect(new Set(answers.map(({ statusCode }) => statusCode))).toEqual(new Set([202]));
   release();
   await applied(commit);
-  // what they left is answered: a later poke is a sync of its own
+  // Wait until all deliveries are handled, so that the next one starts a separate sync.
   await eventually("no delivery waits", async () => (await readGitopsState(pool)).deliveryAt === null);
   expect(fetches).toBeLessThanOrEqual(2);
   const next = await push();
   await deliver();
   await applied(next);
-  // two for the hundred (the second may begin only now), and one for this
+  // At most two fetches for the hundred deliveries (the second may start late), and one for the last delivery.
   expect(fetches).toBeLessThanOrEqual(3);
 });
 
-test("a secret that was changed in its file counts from the next delivery on [G37]", async () => {
+test("a secret that was changed in its file applies to the next delivery [G37]", async () => {
   await writeFile(secretFile, "rotated-webhook-secret\n");
   expect((await deliver()).statusCode).toBe(401);
   expect((await deliver("rotated-webhook-secret")).statusCode).toBe(202);
@@ -206,8 +206,8 @@ test("a delivery during a Temporal outage is stored and signaled after recovery,
   await repeating.stop();
 });
 
-test("over the rate a delivery is refused, and the next poll still applies its commit [G38]", async () => {
-  // taken over at the next fetch
+test("a delivery over the rate limit is refused, and the next poll still applies its commit [G38]", async () => {
+  // The workflow picks up the new interval at its next fetch.
   pollMs = 3_000;
   await applied(await push().then(async (commit) => (await deliver(), commit)));
   // The clock stands still, so that the minute in which deliveries are counted does not end in between.

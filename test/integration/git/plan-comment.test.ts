@@ -39,7 +39,9 @@ beforeAll(async () => {
 afterAll(() => site?.close());
 beforeEach(() => repository.write(RISKY));
 
-/** The collector is one that cannot run, so that no forecast downloads one. */
+/**
+ * Runs `myrctl plan`. `--collector false` names a command that always fails, so the forecast downloads no collector.
+ */
 const plan = (args: string[], env: NodeJS.ProcessEnv = {}) =>
   myrctl(["plan", "--folder", repository.work, "--collector", "false", ...args], { ...site.env, ...env });
 const planJson = async () => planPreview.parse(JSON.parse((await plan(["--json"])).out));
@@ -76,21 +78,21 @@ test.each([
   [["--comment"], { GITLAB_CI: "true" }, "CI_API_V4_URL"],
   [["--comment", "--comment-key", "a -->"], {}, "--comment-key"],
   [["--format", "markdown", "--json"], {}, "not both"],
-])("%j with %j is a usage error", async (args, env, cause) => {
+])("the arguments %j with the environment %j are a usage error", async (args, env, cause) => {
   expect(await plan(args, env)).toEqual({ code: 2, out: "", err: expect.stringContaining(cause) as string });
 });
 
 describe.each([
   ["GitHub", startGitHubPull],
   ["GitLab", startGitLabPull],
-])("on %s", (name, startPull) => {
+])("the plan comment on %s", (name, startPull) => {
   let pull: MockPull;
   beforeEach(async () => void (pull = await startPull(repository.folder)));
   afterEach(() => pull.host.close());
   const comment = async (...args: string[]) => plan(["--comment", ...args], await pull.variables());
   const bodies = (): string[] => pull.comments.map(({ body }) => body);
 
-  test("keeps one comment on the third page up to date, and touches no other", async () => {
+  test("is found and updated on the third page of comments, without changing other comments", async () => {
     const others = Array.from({ length: 230 }, (_, id) => ({
       id,
       author: id % 3,
@@ -164,7 +166,9 @@ async function runGitHubJob(pull: MockPull): Promise<void> {
   await site.runGitHubJob(pull);
 }
 
-/** The branch is behind its target, and invalid without the target's blueprint. */
+/**
+ * Runs the job on a branch that is behind its target, and that is valid only when merged with the target's blueprint.
+ */
 async function runGitLabJob(pull: MockPull): Promise<void> {
   const clone = await createGitRepository();
   try {
@@ -194,7 +198,7 @@ test("the plan names no version for hosts whose image sets it", async () => {
   expect(out).not.toContain("0.163.0");
 });
 
-test("applying is audited and notified once, also if one commit deletes the fleet and the next adds a laxer one", async () => {
+test("weakened gates are audited and notified once per commit, also if one commit deletes the fleet and the next adds a laxer one", async () => {
   const { pool } = site.api.database;
   const apply = async (files: Record<string, string>): Promise<string> => {
     const commit = await repository.push("A change", files);

@@ -48,7 +48,7 @@ async function push(count = 1): Promise<string> {
   return `c${pushed}`;
 }
 
-/** An hour later. Returns the number of checks. */
+/** Advances the clock by an hour and checks all due commits. Returns the number of checks. */
 async function check(): Promise<number> {
   nowMs += 3_600_000;
   await Promise.all([followCommits(db.pool, now()), followCommits(db.pool, now())]);
@@ -57,7 +57,7 @@ async function check(): Promise<number> {
   return count;
 }
 
-/** Returns what the host has accepted. */
+/** Runs the checks, posts the due statuses, and returns those that the Git host accepted. */
 async function sweep(post = client.post): Promise<string[]> {
   await check();
   for (;;) {
@@ -91,7 +91,7 @@ test("an outage of days skips the states in between", async () => {
   expect(await readFailedPost(db.pool)).toBeUndefined();
 });
 
-test("a state that changes during a post follows it", async () => {
+test("a state that changes during a post is posted next", async () => {
   const commit = await push();
   state = "rolling_out";
   const posted = await sweep(async (...args) => {
@@ -115,7 +115,7 @@ test("after a lost reply, an earlier state is posted again", async () => {
   }
 });
 
-test("a commit that the host lacks blocks no other, and is given up", async () => {
+test("a commit that the Git host does not have blocks no other commit, and is eventually dropped", async () => {
   host.missingCommits.add(await push());
   await check();
   const next = await push();

@@ -39,7 +39,7 @@ const targetOf = async ({ uid }: RowHost) => (await world.targets(1)).find(({ ho
 const openOffers = async ({ uid }: RowHost): Promise<unknown[]> =>
   (await world.pool.query("select kind from offers where host = $1 and closed_at is null", [uid])).rows;
 
-/** One of two hosts hangs in its update and has the only slot. */
+/** Starts a rollout in which one of two hosts hangs and occupies the only slot. Returns that host. */
 async function startStuck(): Promise<RowHost> {
   for (const name of ["h0", "h1"]) await world.hosts.add(name, "0.160.0", { script: { stopsAt: "installing" } });
   await world.commit("0.161.0", { maxConcurrent: 1, failureThreshold: { rollout: 0 }, targetTimeout: "600s" });

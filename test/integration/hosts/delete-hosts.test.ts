@@ -29,7 +29,7 @@ const column = async (sql: string, ...values: unknown[]): Promise<unknown[]> =>
   (await api.database.pool.query<unknown[]>({ text: sql, values, rowMode: "array" })).rows.map(([first]) => first);
 const remaining = (prefix: string) => column("select host_name from agents where host_name ^@ $1 order by 1", prefix);
 
-/** The fleet is the name's first word. The numbers are hours offline; 0 is connected. */
+/** Adds a host to the fleet named by the first word of `name`. The hours are time spent offline; 0 means connected. */
 async function addHost(name: string, collectorHours: number, updaterHours = collectorHours, link = "linked") {
   const [collector, updater, fleet] = [randomUUID(), randomUUID(), name.split("-")[0]];
   const insert = `insert into agents (uid, kind, kind_reason, credential, host_name, connected, last_seen_at, link, collector_uid)
@@ -62,7 +62,7 @@ test.each(["name", "collector", "updater"] as const)("deletes and audits both ag
   expect(await column(audited, { reason: "sold", hostName: host.name })).toEqual([host.collector, host.updater]);
 });
 
-test("an updater with a rejected link does not take the collector with it", async () => {
+test("deleting an updater with a rejected link keeps the collector", async () => {
   const { updater } = await addHost("claimed", 0, 0, "mismatch");
   expect(await run(`hosts delete ${updater} --reason x`)).toMatchObject({ code: 0 });
   expect(await column("select kind from agents where host_name = 'claimed'")).toEqual(["collector"]);

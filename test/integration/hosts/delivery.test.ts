@@ -1,4 +1,7 @@
-/** Delivery that is watched without a gate: incidents, silent hosts, a rollout's updated hosts, and the history. */
+/**
+ * Monitoring of telemetry delivery outside the data flow gate: incidents, silent hosts, a rollout's updated hosts, and
+ * the history.
+ */
 import { createHash } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -135,15 +138,18 @@ it.each([
   ["removed", "a", "a", []],
   ["to-be-removed", "a", "a, b", [{ data: { losses: [{ kind: "not_sending", exporter: "b" }] } }]],
   ["rolled-back", "a, b", "a", []],
-])("an exporter that falls silent and is %s", async (fleet, desired, applied, expected) => {
-  const host = await addHost(fleet);
-  await pool.query("update wanted set config_hash = $2 where host = $1", [host, await insertConfig(desired)]);
-  await pool.query("update agents set applied_config_hash = $2 where uid = $1", [host, await insertConfig(applied)]);
-  const atMs = await feedMinutes(pool, minutesAgo(30), 15, { [host]: minuteReport(60, { a: 60, b: 60 }) });
-  await feedMinutes(pool, atMs, 10, { [host]: GOOD });
-  expect(await notes(fleet)).toMatchObject(expected);
-  expect((await historyOf(fleet, 1)).signals[0]?.exporters.map(({ id }) => id)).toEqual(["a", "b"]);
-});
+])(
+  "an exporter that stops sending and is %s notifies only if it is in the applied configuration",
+  async (fleet, desired, applied, expected) => {
+    const host = await addHost(fleet);
+    await pool.query("update wanted set config_hash = $2 where host = $1", [host, await insertConfig(desired)]);
+    await pool.query("update agents set applied_config_hash = $2 where uid = $1", [host, await insertConfig(applied)]);
+    const atMs = await feedMinutes(pool, minutesAgo(30), 15, { [host]: minuteReport(60, { a: 60, b: 60 }) });
+    await feedMinutes(pool, atMs, 10, { [host]: GOOD });
+    expect(await notes(fleet)).toMatchObject(expected);
+    expect((await historyOf(fleet, 1)).signals[0]?.exporters.map(({ id }) => id)).toEqual(["a", "b"]);
+  },
+);
 
 it("flags a host that stopped receiving, but none that is unused, sparse, or whose senders moved", async () => {
   const [stopped, steady, never] = [

@@ -48,7 +48,7 @@ async function keep(body: string): Promise<string> {
   return hash;
 }
 
-/** Its UID is also its name, and that of its fleet. */
+/** Starts a collector and its updater. The collector's UID is also the name of the host and of its fleet. */
 async function startHost({ features = "diagnostics,logs", method = "binary", isLinked = true } = {}) {
   const uid = newUid();
   const start = ({ endpoint }: OpampSetup, id: string, name: string, capabilities: bigint, more = {}) => {
@@ -140,7 +140,7 @@ describe("a configuration with a variable", () => {
   type Case = { features?: string; direction?: NewOffer["direction"]; prepare?: (host: Host) => Promise<unknown> };
   it.each<[string, Case]>([
     ["the host has reported it", { prepare: (host) => host.report("A") }],
-    ["the updater is a released one", { features: "config_handover,data_flow" }],
+    ["the updater lacks the diagnostics feature", { features: "config_handover,data_flow" }],
     ["it is a rollback", { direction: "back" }],
     ["it reverts a failure", { direction: "take_back" }],
     [

@@ -158,7 +158,7 @@ test("the first host of a new fleet gets the desired version, and then its confi
   expect(version.find(({ step }) => step === "rollout")?.says).toContain(world.fleet);
 });
 
-test("new hosts get the good version while a rollout is paused or aborted, also before the first success", async () => {
+test("new hosts get the last known good version while a rollout is paused or aborted, also before the first success", async () => {
   const host = await world.hosts.add("old", "0.160.0");
   world.hosts.script(host.name, "unsent");
   await world.commit("0.161.0");
@@ -177,7 +177,7 @@ test("new hosts get the good version while a rollout is paused or aborted, also 
   await world.state(2, "aborted");
   expect(versionOf(await offerTo(startUpdater({ ...NEW, "host.name": "new-2" })))).toBe("v0.161.0");
 
-  // Delivery checks a pause by itself, for the time that no worker runs.
+  // Offer delivery also checks for a pause, so that the pause takes effect while no worker runs.
   const holds = { operator: { at: new Date().toISOString(), by: "ada", reason: "" } };
   await world.pool.query("update rollouts set holds = $2, finished_at = null where fleet = $1 and n = 0", [
     world.fleet,

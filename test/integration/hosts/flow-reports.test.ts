@@ -35,7 +35,7 @@ async function insertHost(): Promise<string> {
 }
 
 describe("the stored history", () => {
-  it("keeps the newest samples of a host, and a report without one leaves them alone", async () => {
+  it("keeps the newest samples of a host, also after a report without a sample", async () => {
     const { pool } = database;
     const host = await insertHost();
     const reports = Array.from({ length: HISTORY_SAMPLES + 5 }, (_, i) => ({

@@ -80,11 +80,11 @@ it.each<[string, object]>([
   ["disabled", { state: "unavailable", reason: "disabled", current: null, history: { length: 1 } }],
   ["stale", { state: "stale", current: null }],
   ["old", { state: "not_reported", reportedAt: null, current: null, history: [] }],
-])("shows the host %s", async (name, shown) => {
+])("the API shows the data flow state of the %s host", async (name, shown) => {
   expect(await get(`agents/${uids[name]}`)).toMatchObject(shown);
 });
 
-it("shows an updater's collector, and no unknown agent or fleet", async () => {
+it("shows the collector's data flow for an updater, and answers 404 for an unknown agent or fleet", async () => {
   expect(await get(`agents/${updater}`)).toMatchObject({ uid: uids["good"], state: "reporting" });
   expect([await get(`agents/${newUid()}`), await get("fleets/other")]).toMatchObject([
     { status: 404 },

@@ -1,4 +1,4 @@
-/** A fleet that loses hosts says so in the API and in one notification, whatever made the planner move them. */
+/** When a fleet loses hosts, for any reason, the API shows the loss and one notification is sent. */
 import { randomBytes, randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createPlanner, type Planner } from "../../../src/activities/plan/plan-changes.ts";
@@ -74,7 +74,7 @@ async function round(by = planner): Promise<void> {
   await notifyLosses(deps());
 }
 
-/** Plans now, and again when a loss without a commit is due. */
+/** Plans twice, `SETTLE_MS` apart, so that losses without a commit are notified too. */
 async function settle(): Promise<void> {
   await round();
   pass(SETTLE_MS);
@@ -188,7 +188,7 @@ test("a host that flaps notifies once an hour, and a loss that had to wait is se
   expect(await notified()).toMatchObject([{ hostNames: ["web-1"] }, { hostNames: ["web-2"] }]);
 });
 
-test("deleted hosts and ephemeral hosts that have left are no loss", async () => {
+test("deleted hosts and ephemeral hosts that have left do not count as lost", async () => {
   await pool.query("delete from agents where host_name = 'web-1'");
   await pool.query("insert into departures select uid, now() from agents where host_name = 'web-2'");
   await commit([fleet("web"), fleet("taker", "web", 1)]);
@@ -203,7 +203,7 @@ test("deleted hosts and ephemeral hosts that have left are no loss", async () =>
 test.each([
   ["renamed", [fleet("site", "web")], "site"],
   ["removed", [], null],
-])("a %s fleet is notified, and needs no attention", async (cause, objects, to) => {
+])("a %s fleet sends a notification, but adds no item to the overview", async (cause, objects, to) => {
   await commit([fleet("db"), ...objects]);
   await settle();
   expect(await notified()).toMatchObject([{ cause, to: [{ fleet: to, hosts: 3 }] }]);

@@ -29,7 +29,10 @@ async function addHost(name: string, fleet: string, { version = "1.0.0", connect
   return uid;
 }
 
-/** One report a minute: `s` sends, `f` fails, `-` is idle. In the future, so that none goes stale on a slow machine. */
+/**
+ * Builds one report per character of `minutes`: `s` sends, `f` fails, `-` is idle. The reports are dated in the future,
+ * so that none goes stale on a slow machine.
+ */
 const reportsOf = (host: string, minutes: string) =>
   minutes.split("").map((it, i) => {
     const exporter = {
@@ -132,7 +135,7 @@ it("marks a collector that should have a configuration and has none", async () =
   expect(await mark()).toBeUndefined();
 });
 
-it("calls a new collector without its configuration starting, but only for ten minutes", async () => {
+it("shows a new collector without its configuration as starting, but only for ten minutes", async () => {
   const host = await addHost("newest", "starting");
   const { pool } = api.database;
   await pool.query("insert into configs (hash, body) values ('awaited', '')");

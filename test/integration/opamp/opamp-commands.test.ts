@@ -14,7 +14,7 @@ const CAN_NOT_RESTART = 0x7807n;
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
 
 let api: TestApi;
-/** Asks there, agents speak to either. */
+/** The replica whose listener the API uses. Agents connect to this replica or to `other`. */
 let opamp: OpampSetup;
 let other: OpampSetup;
 let token: string;
@@ -26,7 +26,8 @@ beforeAll(async () => {
     guarded: (pool) => [
       agentCommandRoutes({
         pool,
-        // A replica ignores commands that are older than a few seconds. These stay new however long it takes.
+        // A replica ignores commands that are older than a few seconds. Date them in the future, so that they never
+        // expire.
         now: () => new Date(Date.now() + 3_600_000),
         listener: {
           id: "asks",
@@ -133,7 +134,7 @@ describe("restart", () => {
     });
   });
 
-  it("needs the capability and the role, an agent that exists and is connected", async () => {
+  it("needs the operator role and a connected agent that supports it", async () => {
     const agent = await start(CAN_NOT_RESTART);
     const uid = agent.client.instanceUid;
     expect(await post(uid, "restart")).toMatchObject({ status: 409, body: { code: "not_supported" } });
@@ -185,7 +186,7 @@ describe("restart", () => {
       const { rowCount } = await api.database.pool.query("select from agents where uid = $1 and not connected", [uid]);
       return rowCount === 1;
     });
-    // As after the death of the process that held it: the row has not noticed yet.
+    // Simulate a crash of the agent's replica, which leaves the row marked as connected.
     await set(uid, { connected: true });
     const ticking = setInterval(() => clock.advance(1_000), 10);
     const answer = await post(uid, "restart").finally(() => clearInterval(ticking));
@@ -231,7 +232,7 @@ describe("resync", () => {
       );
       return rowCount === 1;
     });
-    // What Git wants was sent to it before: a person may try once more.
+    // The desired configuration was already sent to this agent once, so a user may resend it.
     expect(await post(uid, "resync")).toMatchObject({ body: { configHash: bad.toString("hex") } });
   });
 
@@ -267,7 +268,7 @@ describe("the heartbeat interval", () => {
       const pushed = () => agent.received.filter((m) => m.connectionSettings !== undefined);
       const [message] = await eventually("the interval", () => pushed().length === 1 && pushed());
       expect(message?.connectionSettings?.opamp).toEqual({ destinationEndpoint: "", heartbeatIntervalSeconds: 60n });
-      // Who offers connection settings says so.
+      // The server advertises the capability to offer connection settings.
       expect(agent.received[0]?.capabilities).toBe(0x3fn);
       const without = await start(0x1n | 0x800n, slow);
       agent.report({ health: health(false) });
@@ -290,7 +291,7 @@ describe("the heartbeat interval", () => {
 });
 
 describe("connection history", () => {
-  it("keeps at most twenty rows, one line for an agent that flaps", async () => {
+  it("collapses repeated reconnects into one flapping entry", async () => {
     const agent = await start();
     const uid = agent.client.instanceUid;
     for (let i = 0; i < 8; i++) {

@@ -146,7 +146,7 @@ describe("a configuration's status", () => {
     const back = await until(agent, "returned", ({ state }) => state === "returned");
     expect(back["text"]).toEqual(mentioning("no such thing"));
     expect(back["hash"]).toBe(a.toString("hex"));
-    // Its offer is open still: a reconnect does not bring what was refused.
+    // The offer is still open, but the rejected configuration must not be resent after a reconnect.
     await agent.stop();
     const again = start({}, agent.client.instanceUid);
     const witness = start();
@@ -236,7 +236,7 @@ describe("drift", () => {
       );
       return rows[0]?.of?.equals(same) === true;
     });
-    // The wait for an answer is over.
+    // Skip past the wait for a status report.
     await api.database.pool.query("update agents set sent_config_at = now() - interval '1 minute' where uid = $1", [
       agent.client.instanceUid,
     ]);
@@ -249,7 +249,7 @@ describe("drift", () => {
 });
 
 describe("a crash log in status and health", () => {
-  it("is shown as its cause, and no column keeps a secret of it", async () => {
+  it("is reduced to the cause of the crash, and its secrets are not stored", async () => {
     const agent = start();
     await described(agent);
     const hash = await offer(agent, "receivers: {otlp: {crash: 1}}\n");
@@ -338,21 +338,21 @@ describe("a host with an updater", () => {
     const planned = (await readPlanAgents(api.database.pool)).find((it) => it.uid === uid);
     expect(planned?.attributes).toMatchObject({ "service.name": "otelcol-contrib", "service.version": "0.161.0" });
 
-    // The supervisor goes on reporting both after the setting is removed.
+    // The supervisor keeps reporting the overridden name and version after the setting is removed.
     const plain = await offer(collector, "service: {}\n");
     await received(collector, 2);
     say(collector, plain, 1);
     const remoteConfig = { hash: plain.toString("hex") };
     await shows(collector, { remoteConfig, attributes, serviceName: "otelcol-contrib", version: "0.161.0" });
 
-    // An update whose startup report the server misses: the updater knows the version.
+    // If the server misses the startup report after an update, it takes the version from the updater.
     const installed = { name: "", agentHasVersion: "v0.162.0", serverOfferedVersion: "", status: 0, errorMessage: "" };
     const none = Buffer.alloc(0);
     const packages = new Map([["", { ...installed, agentHasHash: none, serverOfferedHash: none }]]);
     startUpdater(collector, { packageStatuses: { packages, serverProvidedAllPackagesHash: none, errorMessage: "" } });
     await shows(collector, { serviceName: "otelcol-contrib", version: "0.162.0" });
 
-    // A supervisor's startup report tells the truth, here of another distribution.
+    // A supervisor's startup report has the binary's real name and version, here of another distribution.
     await collector.stop();
     const again = start({ ...as("otelcol", "0.163.0"), health: health(false, { status: "" }) }, uid);
     await shows(again, { serviceName: "otelcol", version: "0.163.0" });
@@ -495,14 +495,14 @@ service: {pipelines: {traces: {}}}
       JSON.stringify(it),
     );
     for (const secret of SECRETS) expect(answers.join()).not.toContain(secret);
-    // a secret that somebody wrote into Git is kept as sent, and not shown
+    // A secret committed to Git is stored as it was sent, but the API masks it.
     expect(answers[2]).not.toContain("planted-in-git");
     expect(answers[2]).toContain("${env:TENANT}");
     expect(answers[2]).toContain("https://u:${env:PASS}@backend.example.com");
     for (const secret of [...SECRETS, token]) expect(api.log.join()).not.toContain(secret);
 
     const dump = await dumpOf();
-    // What an agent reports of itself is kept; what its configuration came to, and its credential, are not.
+    // An agent's attributes are stored in plain text. Its effective configuration and its credential are not.
     for (const secret of [...SECRETS.slice(0, 3), token]) {
       expect(dump).not.toContain(secret);
       expect(dump).not.toContain(Buffer.from(secret).toString("hex"));
@@ -516,7 +516,7 @@ service: {pipelines: {traces: {}}}
   });
 });
 
-/** Every row of every table as text: what a backup of the database has. */
+/** Returns every row of every table as text, as a database backup would contain it. */
 async function dumpOf(): Promise<string> {
   const { rows } = await api.database.pool.query<{ name: string }>(
     "select quote_ident(table_name) as name from information_schema.tables where table_schema = 'public' and table_type = 'BASE TABLE'",

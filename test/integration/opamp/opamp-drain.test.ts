@@ -42,7 +42,7 @@ test("a drain closes sockets gradually, tells polling agents when to retry, and 
   expect(left).toBe(0);
   expect(refused.status).toBe(503);
   expect(Number(refused.headers["retry-after"])).toBeGreaterThanOrEqual(5);
-  // Only "not before", with a slot to spare: a busy machine may be late.
+  // Check only the earliest time of each close, with one slot of slack, because a busy machine may close late.
   for (const [i, { code, at }] of (await Promise.all(closes)).toSorted((a, b) => a.at - b.at).entries()) {
     expect(code).toBe(1001);
     expect(at - since).toBeGreaterThan(((i - 1) * 1000) / PER_SECOND);

@@ -39,7 +39,7 @@ const collector = (host: string) => ({
 const rowOf = async (uid: string): Promise<{ connected: boolean; health: Buffer } | undefined> =>
   (await db.pool.query("select connected, health from agents where uid = $1", [uid])).rows[0];
 
-/** Connects and says damaged things until the server has had enough, or all are said. */
+/** Connects and sends up to `FRAMES` corrupted frames, stopping if the server closes the connection. */
 async function attack(chance: () => number): Promise<void> {
   const socket = new WebSocket(opamp.endpoint, { headers: { Authorization: `Bearer ${token}` } });
   await once(socket, "open");
@@ -86,7 +86,8 @@ it("corrupt frames close at most their own connection, without errors, leaks or 
   await Promise.all(attacks);
   expect(errors).toEqual([]);
   expect(process.memoryUsage().rss - before).toBeLessThan(256 * 1024 ** 2);
-  // It was never renamed, refused or disconnected, and what it said last is what its row says: a new time is written, too.
+  // The good agent was never renamed, refused or disconnected. Its row has its last report, even though only the
+  // timestamp changed.
   expect(neighbour.client.instanceUid).toBe(instanceUid);
   expect(neighbour.received.every((message) => message.errorResponse === undefined)).toBe(true);
   const written = await eventually("its last report", async () => {

@@ -57,7 +57,7 @@ const said = (code: string, fits: (line: Line) => boolean = () => true) =>
 const frame = (uid: string, sequenceNum = 0n, more = {}) =>
   encodeAgentToServer({ instanceUid: uid, sequenceNum, capabilities: 0x7807n, flags: 0n, ...more });
 
-/** A connection that has said who it is, with a credential of its own so that its log line is its own. */
+/** Opens a connection and sends its first message. A unique credential keeps its log lines apart from the others. */
 async function introduced(endpoint = opamp.endpoint) {
   const uid = newUid();
   const credential = `hostile-${uid}`;
@@ -72,7 +72,7 @@ async function introduced(endpoint = opamp.endpoint) {
 }
 const closed = async (socket: WebSocket): Promise<number> => ((await once(socket, "close")) as [number])[0];
 
-/** A varint of protobuf. */
+/** Encodes a protobuf varint. */
 function varint(value: number): Buffer {
   const bytes: number[] = [];
   for (let rest = value; ; rest = Math.floor(rest / 128)) {
@@ -82,7 +82,7 @@ function varint(value: number): Buffer {
 }
 const field = (number: number, body: Buffer): Buffer =>
   Buffer.concat([varint(number * 8 + 2), varint(body.length), body]);
-/** Health inside health, 5,000 times. */
+/** Encodes a health message that is nested 5,000 levels deep. */
 function depthBomb(): Buffer {
   let health: Buffer = Buffer.of(0x08, 1);
   for (let depth = 0; depth < 5_000; depth++)
@@ -120,7 +120,7 @@ describe("over a WebSocket", () => {
     try {
       const { endpoint } = small;
       const [most, less, talker] = [await introduced(endpoint), await introduced(endpoint), await introduced(endpoint)];
-      // At once after a whole message, and with a pong between: neither hides it.
+      // An incomplete message must be counted even if it directly follows a complete one, or a pong follows it.
       const part = (bytes: number) => Buffer.alloc(bytes, 1);
       const begun = less.socket;
       begun.send(frame(less.uid, 1n).subarray(0, 4), { fin: false });
@@ -218,7 +218,7 @@ describe("over a WebSocket", () => {
       });
     }
     await ended;
-    // The kernel's buffers take some megabytes of their own.
+    // The bound allows for the kernel's socket buffers, which absorb several megabytes.
     expect(sent).toBeLessThan(64 * MIB);
     expect([slow, connection.open, connection.sendFrame(Buffer.alloc(1))]).toEqual([1, false, false]);
     server.close();
@@ -259,8 +259,8 @@ describe("an invalid credential", () => {
     expect((await post(opamp.endpoint, frame(newUid()).subarray(1), { authorization })).status).toBe(401);
   });
 
-  it("1,000 connections with one cost a handful of queries, and a good agent from the same address gets in", async () => {
-    const at = new Date(); // stands still: what is refused is counted by the minute
+  it("used by 1,000 connections causes few queries, and a valid agent from the same address still connects", async () => {
+    const at = new Date(); // a frozen clock, because refusals are counted per minute
     const counted = await startOpamp(db, {
       now: () => at,
       log: { info: () => undefined, warn: (it: Line) => void lines.push(it), error: () => undefined },

@@ -108,8 +108,8 @@ describe("a refusal", () => {
   it.each([
     ["another content type", { "content-type": "application/json" }, 415],
     ["another encoding", { "content-encoding": "br" }, 415],
-    ["what is said to be packed and is not", { "content-encoding": "gzip" }, 400],
-  ])("of %s", async (_, headers, status) => {
+    ["a body wrongly declared as gzip", { "content-encoding": "gzip" }, 400],
+  ])("of %s has a 4xx status", async (_, headers, status) => {
     expect((await post(opamp.endpoint, message(), { ...auth(), ...headers })).status).toBe(status);
   });
 
@@ -132,12 +132,12 @@ describe("a refusal", () => {
     const headers = { ...auth(), "content-encoding": "gzip" };
     const answers = await Promise.all(Array.from({ length: 10 }, () => post(opamp.endpoint, bomb, headers)));
     expect(answers.map(({ status }) => status)).toEqual(Array(10).fill(413));
-    // Unpacked as a whole they would be 2,560 MiB.
+    // Fully decompressed, the ten requests would take 2,560 MiB.
     expect(process.memoryUsage().rss - before).toBeLessThan(600 * MIB);
     expect((await agentAt(opamp.endpoint).say(collector("beside"))).status).toBe(200);
   });
 
-  it("of a credential comes before the body was sent", async () => {
+  it("of a missing credential is sent without waiting for the body", async () => {
     const status = await new Promise((resolve, reject) => {
       const asked = request(opamp.endpoint.replace("ws:", "http:"), {
         method: "POST",
@@ -153,7 +153,7 @@ describe("a refusal", () => {
     expect(status).toBe(401);
   });
 
-  it("of new agents over the accept rate says when to come back; agents that are known are answered", async () => {
+  it("of a new agent over the accept rate has Retry-After, while known agents are still served", async () => {
     const at = new Date();
     const slow = await startOpamp(db, { acceptRate: 1, now: () => at });
     setups.push(slow);
@@ -226,7 +226,7 @@ describe("a polling agent", () => {
       const [{ endpoint }, previous] = i % 2n === 0n ? [one, other] : [other, one];
       const agent = agentAt(endpoint, { uid, sequence: i });
       flags.push((await agent.say(i === 0n ? collector("to-and-fro") : {})).message?.flags);
-      // Polls are half a minute apart in life: the row is written by then.
+      // Real polls are 30 seconds apart, so the row is written before the next one.
       await eventually("the row", async () => (await row()).rows[0]?.sequence_num === String(i));
       await eventually("the previous replica has released it", () => previous.server.connections() === 0);
     }
@@ -288,13 +288,14 @@ describe("an offer", () => {
     await eventually("the offer", async () => (await offered(agent)) === "v0.162.0");
   });
 
-  it("that was open before the agent came is in the first answer", async () => {
+  it("that was opened while the agent was offline is in the first answer", async () => {
     const agent = await known();
     await agent.say({ agentDisconnect: true });
     await isConnected(agent.uid(), false);
     await open(agent);
     const back = agentAt(opamp.endpoint, { uid: agent.uid(), capabilities: UPDATER });
-    // The server would stop waiting for the offer after two seconds, and send it with the next answer.
+    // Freeze timers. Otherwise the server may stop waiting for the offer after two seconds, and send it in the next
+    // answer.
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const answer = await back.say(updater("offers")).finally(() => vi.useRealTimers());
     expect(answer.message?.packagesAvailable?.packages.get("")?.version).toBe("v0.162.0");

@@ -68,11 +68,11 @@ const rowWhere = (uid: string, what: string, fits: (row: AgentRow) => boolean) =
   agentRowWhere(db.pool, uid, what, fits);
 const isConnected = (row: AgentRow): boolean => row["connected"] === true;
 
-/** One process of an agent, with a counter of its own; it may have several connections. */
+/** Simulates one agent process. All its connections share one sequence counter. */
 function processOf(uid: string, state: Partial<AgentToServer>, at = one) {
   let sequenceNum = 0n;
   return {
-    /** A connection, after the first answer over it (or its end). */
+    /** Opens a connection and sends its first message, without waiting for the answer. */
     async connect(more: Partial<AgentToServer> = sequenceNum === 0n ? state : {}) {
       const socket = new WebSocket(at.endpoint, { headers: { Authorization: `Bearer ${token}` } });
       sockets.push(socket);
@@ -101,7 +101,7 @@ const answered = (link: { received: ServerToAgent[] }, count = 1) =>
   eventually(`${count} answers`, () => link.received.length >= count);
 
 describe("unknown clones that connect simultaneously", () => {
-  it.each([1, 2, 3, 4, 5])("one keeps the UID, each other one gets its own (%i)", async () => {
+  it.each([1, 2, 3, 4, 5])("one keeps the UID, and the others get new ones (run %i)", async () => {
     const uid = newUid();
     const names = ["moment-a", "moment-b", "moment-c"];
     const links = await Promise.all(names.map((name, i) => processOf(uid, collector(name, BigInt(i + 1))).connect()));
@@ -147,7 +147,7 @@ describe("two live processes with one UID on hosts of one name", () => {
     const given = await eventually("a new UID for the clone", () => clone.newUid());
     expect(given).not.toBe(uid);
     expect(back.newUid()).toBeUndefined();
-    // What it reported before is another process's: everything is asked for.
+    // The stored state is now the clone's, so the server requests full state.
     expect(back.received[0]?.flags).toBe(1n);
     clone.say({ instanceUid: given, ...collector("twin", 200n) });
     await rowWhere(given, "the clone's own row", isConnected);
@@ -169,7 +169,7 @@ describe("two live processes with one UID on hosts of one name", () => {
     expect([back.received.length, back.closed(), second.newUid()]).toEqual([0, undefined, undefined]);
   });
 
-  it("over plain HTTP too", async () => {
+  it("are also distinguished over plain HTTP, and the first keeps the UID", async () => {
     const uid = newUid();
     const agentAt = (sequence = 0n) =>
       httpAgent({ endpoint: one.endpoint, token, uid, capabilities: COLLECTOR, sequence });
@@ -210,7 +210,7 @@ describe("an agent connected to another replica", () => {
     await rowWhere(uid, "the row", isConnected);
     const dead = randomUUID();
     await db.pool.query("update agents set replica = $2 where uid = $1", [uid, dead]);
-    // what it said before it died; the agent, whose connection there is gone, comes back to where it was
+    // The dead replica's last notification claims the agent. The agent then reconnects to this replica.
     await db.pool.query("select pg_notify($1, $2)", [CHANNELS.connections, `moved ${dead} ${uid}`]);
     await rowWhere(uid, "this replica", (row) => isConnected(row) && row["replica"] === one.listener.id);
     returning.report({ health: health(false) });
@@ -240,14 +240,14 @@ describe("an agent connected to another replica", () => {
   });
 });
 
-describe("a credential that ends", () => {
+describe("a credential", () => {
   it.each([
     ["is revoked", (id: string) => revokeToken(db.pool, "enrollment", id, new Date())],
     [
-      "is over by the clock, without any notification",
+      "expires without a notification",
       (id: string) => db.pool.query("update enrollment_tokens set expires_at = now() where id = $1", [id]),
     ],
-  ])("%s: its connections on both replicas end, others stay", async (_, end) => {
+  ])("that %s loses its connections on both replicas, and other connections stay", async (_, end) => {
     const leaked = await one.enroll(`leaked-${newUid()}`);
     const mine = [one, two].map((at) => start(collector("leaked"), { token: leaked.token, at }));
     const others = [one, two].map((at) => start(collector("others"), { at }));
@@ -317,7 +317,7 @@ describe("a rotation", () => {
     await eventually("the audit", async () => (await audited("agent.credential"))?.n === 2 * PAIRS);
     expect(await audited("agent.credential")).toEqual({ n: 2 * PAIRS, agents: 2 * PAIRS });
     await eventually("the audit of links", async () => (await audited("agent.link"))?.agents === PAIRS);
-    // Who comes back with the old token now is a stranger.
+    // The old token no longer owns the UID, so an agent that still uses it gets a new UID.
     const late = start(collector("host-0"), { uid: half[0]?.client.instanceUid ?? "", token: old?.token ?? "" });
     await eventually("another UID", () => late.client.instanceUid !== half[0]?.client.instanceUid);
   });

@@ -121,7 +121,10 @@ const described = (agent: TestAgent) =>
 const sentAt = async (offer: string): Promise<Date | null> =>
   (await db.pool.query<{ sent_at: Date | null }>("select sent_at from offers where id = $1", [offer])).rows[0]
     ?.sent_at ?? null;
-/** Everything opened before has been looked at once an offer to the same agent that passes every gate arrived. */
+/**
+ * Closes `offer`, then sends a probe offer that no hold can stop. Once the probe arrives, the server has processed all
+ * earlier offers to this agent.
+ */
 async function settle(agent: TestAgent, offer: string): Promise<void> {
   await db.pool.query("update offers set closed_at = now() where id = $1", [offer]);
   const before = offersIn(agent).length;
@@ -131,7 +134,7 @@ async function settle(agent: TestAgent, offer: string): Promise<void> {
 }
 
 describe("a package offer", () => {
-  it("is exactly what the contract's table says, with a token for this artifact and agent [U22][U23][U24][U25][U35]", async () => {
+  it("has the fields that the contract specifies, with a token for this artifact and agent [U22][U23][U24][U25][U35]", async () => {
     const agent = startUpdater();
     await described(agent);
     const offer = await open(agent.client.instanceUid);
@@ -238,12 +241,18 @@ describe("a package offer", () => {
 
 describe("holds", () => {
   it.each([
-    ["a forward offer waits while an operator holds", "forward", PAUSED, null, false],
+    ["a forward offer waits during an operator's pause", "forward", PAUSED, null, false],
     ["a forward offer waits when the rollout is ending", "forward", {}, "abort", false],
-    ["going back waits while an operator holds", "back", PAUSED, null, false],
-    ["going back leaves a revoked release", "back", { revoked: PAUSED.operator }, "rollback", true],
-    ["a taken-back configuration passes every hold", "take_back", PAUSED, "abort", true],
-    ["a withdrawal passes every hold", "withdraw", PAUSED, "abort", true],
+    ["a rollback offer waits during an operator's pause", "back", PAUSED, null, false],
+    [
+      "a rollback offer is sent although the rollout's release is revoked",
+      "back",
+      { revoked: PAUSED.operator },
+      "rollback",
+      true,
+    ],
+    ["the revert of a failed update is sent despite every hold", "take_back", PAUSED, "abort", true],
+    ["a withdrawal is sent despite every hold", "withdraw", PAUSED, "abort", true],
   ] as const)("%s [V12]", async (_, direction, holds, ending, leaves) => {
     const agent = startUpdater();
     await described(agent);
@@ -295,7 +304,7 @@ describe("holds", () => {
     await eventually("the offer again", () => offersIn(second).length === 1);
   });
 
-  /** It left over a connection that was dead already. */
+  /** Creates an offer that is marked as sent but never arrived, as if its connection was already dead. */
   async function lostOffer(uid: string): Promise<string> {
     const host = randomUUID();
     const first = startUpdater(uid);
@@ -340,7 +349,7 @@ describe("holds", () => {
     await comesBackWithout(uid, offer);
   });
 
-  it("the second part of a change that never arrived is sent again during a pause: the host has begun", async () => {
+  it("a lost second offer of an attempt is resent during a pause, because the host has already begun", async () => {
     const uid = newUid();
     await db.pool.query(
       `insert into offers (host, recipient, kind, direction, fleet, n, attempt, version, sent_at, closed_at)
@@ -359,7 +368,7 @@ describe("holds", () => {
     await comesBackWithout(uid, offer);
   });
 
-  it("a withdrawal without an artifact sends nothing: never an empty set [U25]", async () => {
+  it("a withdrawal without an artifact sends nothing, not even an empty package set [U25]", async () => {
     const agent = startUpdater();
     await described(agent);
     const offer = await open(agent.client.instanceUid, { kind: "withdraw", direction: "withdraw", artifact: null });
@@ -378,7 +387,7 @@ describe("a configuration offer", () => {
     return hash;
   };
 
-  it("is one file under the empty name, with the hash of the row", async () => {
+  it("contains one file with an empty name, and the stored hash", async () => {
     const agent = start(COLLECTOR, "otelcol-contrib");
     await described(agent);
     const hash = await configured("receivers: {}\n");
@@ -390,7 +399,7 @@ describe("a configuration offer", () => {
     expect(file?.contentType).toBe("text/yaml");
   });
 
-  it("is repeated to a supervisor that came back and has said APPLYING for too long", async () => {
+  it("is resent to a supervisor that reconnects and has reported APPLYING for too long", async () => {
     const uid = newUid();
     const first = start(COLLECTOR, "otelcol-contrib", uid);
     const hash = await configured("processors: {}\n");
@@ -444,7 +453,7 @@ describe("a withdrawal", () => {
     await closeWithdrawals(db.pool, new Date());
     return (await db.pool.query("select close_reason from offers where id = $1", [offer])).rows[0]?.["close_reason"];
   };
-  /** Its last stored status is from before the update that is withdrawn. */
+  /** Starts an updater whose stored status is INSTALLED, from before the withdrawn update. */
   async function startInstalled(): Promise<TestAgent> {
     const agent = start(UPDATER, "myriarch-updater", newUid(), opamp.endpoint, { packageStatuses: installed });
     await described(agent);

@@ -88,7 +88,7 @@ function start(
 }
 
 type Host = { collector: string; updater: TestAgent };
-/** A collector and the updater that names it, linked. */
+/** Starts a collector and its updater, and waits until they are linked. */
 async function host(at = opamp): Promise<Host> {
   const collector = newUid();
   start(collector, 0x7807n, "otelcol-contrib", {}, at);
@@ -104,7 +104,7 @@ async function host(at = opamp): Promise<Host> {
 const startUpdater = (collector: string, uid: string, at = opamp): TestAgent =>
   start(uid, UPDATER, "myriarch-updater", { "dev.myriarch.collector.instance_uid": collector }, at);
 
-/** A rollout with this one target, its attempt offered and its offer open. */
+/** Creates a rollout with this host as its only target, and an open package offer. Returns the fleet's name. */
 async function open({ collector, updater }: Host, offeredAt = new Date()): Promise<string> {
   const fleet = `fleet-${n++}`;
   await db.pool.query(
@@ -170,7 +170,7 @@ const attemptOf = async (fleet: string) =>
   ).rows[0];
 
 describe("an offer that ended INSTALL_FAILED", () => {
-  it("is not sent again at a reconnect: the host's backoff decides", async () => {
+  it("is not resent on a reconnect, because the host retries with its own backoff", async () => {
     const it = await host();
     await open(it);
     await sent(it.updater);
@@ -179,7 +179,7 @@ describe("an offer that ended INSTALL_FAILED", () => {
     await it.updater.stop();
     const again = startUpdater(it.collector, it.updater.client.instanceUid);
     Object.assign(again.state, failed("download: cut"));
-    // Another host's offer, opened after the reconnect, has arrived: this one was looked at.
+    // After the reconnect, send an offer to another host. Its arrival shows that this host's offer was processed too.
     await eventually("the reconnect", async () => {
       const { rowCount } = await db.pool.query("select from agents where uid = $1 and connected", [
         again.client.instanceUid,
@@ -244,7 +244,7 @@ describe("an offer that ended INSTALL_FAILED", () => {
   });
 });
 
-describe("an attempt of the host", () => {
+describe("an attempt that the host reports", () => {
   const report = (startMs: number): UpdateAttempt =>
     beginReport({ version: VERSION, from: "0.161.0" }, BigInt(startMs) * 1_000_000n);
   const say = (agent: TestAgent, attempt: UpdateAttempt) =>
@@ -261,10 +261,10 @@ describe("an attempt of the host", () => {
     });
 
   it.each([
-    ["a minute before the offer fits: clocks differ", -60_000, "downloading"],
-    ["three minutes before the offer does not", -180_000, "offered"],
-    ["after the offer fits", 1_000, "downloading"],
-  ])("begun %s", async (_, offsetMs, phase) => {
+    ["a minute before the offer is matched to it, to allow for clock skew", -60_000, "downloading"],
+    ["three minutes before the offer is not matched to it", -180_000, "offered"],
+    ["after the offer is matched to it", 1_000, "downloading"],
+  ])("as started %s", async (_, offsetMs, phase) => {
     const it = await host();
     const offeredAt = new Date();
     const fleet = await open(it, offeredAt);

@@ -83,7 +83,7 @@ afterEach(async () => {
 });
 afterAll(() => db?.drop());
 
-/** Replicas behind a front, and hosts that are all connected and linked. */
+/** Starts replicas behind a load balancer, and simulated hosts. Waits until all hosts are connected and linked. */
 async function begin(
   name: string,
   hosts: number,
@@ -105,7 +105,7 @@ async function begin(
     server: `ws://127.0.0.1:${front.port}`,
     token,
     scenario: read.scenario,
-    // Offers name the replica that sent them, not the front.
+    // Download URLs point at the replica that sent the offer, not at the load balancer.
     allowedUrlPrefixes: ports.map((port) => `http://127.0.0.1:${port}/api/v1/artifacts/`),
     log: silentLog,
   });
@@ -132,7 +132,7 @@ async function allBeyond(sequence: bigint): Promise<boolean> {
 type Wanted = { config: Map<string, string>; version: Map<string, string> };
 const nothingWanted = (): Wanted => ({ config: new Map(), version: new Map() });
 
-/** Opens offers as the rollout engine does, for a part of the hosts: the one before is over. */
+/** Closes these hosts' previous offers and opens new ones, as the rollout engine does. Records them in `wanted`. */
 async function offer(hosts: readonly HostAccount[], wanted: Wanted, round: number): Promise<void> {
   const body = `receivers: {otlp: {}}
 exporters: {debug: {}}
@@ -144,7 +144,7 @@ service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
     hash,
     Buffer.from(body),
   ]);
-  // Up, up, one step back, and up again: all of that is allowed.
+  // Alternate between two versions. The updater allows both the upgrade and the one-step rollback.
   const version = round % 2 === 1 ? "0.161.0" : "0.162.0";
   for (const [i, { collector, updater }] of hosts.entries()) {
     const isConfig = (i + round) % 2 === 0;
@@ -194,7 +194,7 @@ type Row = {
   package: { status: string; offeredVersion: string; error: string } | null;
   attempt: { status: string; version: string; startNanos: string } | null;
 };
-/** What rows say and what the simulator says, in the same words. */
+/** Reads each agent's state from the database, in the same shape as `saidOf` returns for the simulator. */
 async function rowsOf(): Promise<Map<string, unknown>> {
   const { rows } = await db.pool.query<Row & { kind: string }>(
     `select uid, kind, connected, healthy, version, encode(remote_config_hash, 'hex') as config,
@@ -240,7 +240,7 @@ function saidOf(hosts: readonly HostAccount[]): Map<string, unknown> {
   );
 }
 
-/** Everything that was wanted has arrived and ended, and the database says of every agent what the simulator says. */
+/** Waits until the hosts have finished all offers, and the database agrees with the simulator about every agent. */
 async function everythingArrived(simulated: Simulation, wanted: Wanted): Promise<void> {
   let open: HostAccount[] = [];
   let rows = new Map<string, unknown>();
@@ -269,7 +269,7 @@ async function everythingArrived(simulated: Simulation, wanted: Wanted): Promise
   try {
     await eventually("rows like the account", settled, BACK_MS);
   } catch (error) {
-    // Which hosts are not where they should be, or which agents differ, says more than that some do.
+    // Fail with the unfinished hosts or the differing agents, which is more useful than a timeout.
     const uids = open.flatMap(({ collector, updater }) => [collector.uid, updater.uid]);
     const { rows: offers } = await db.pool.query("select * from offers where recipient = any($1::uuid[])", [uids]);
     expect({ open, offers }).toEqual({ open: [], offers: [] });
@@ -286,10 +286,10 @@ async function replicasInRows(): Promise<number | undefined> {
   return rows[0]?.n;
 }
 
-it("a transaction whose connection ends between two statements fails, and nothing else does", async () => {
+it("a transaction whose connection ends between two statements fails, and the pool keeps working", async () => {
   const cut = transaction(db.pool, async (tx) => {
     const { rows } = await tx.query<{ pid: number }>("select pg_backend_pid() as pid");
-    const ended = new Promise((resolve) => void tx.once("end", resolve)); // events.once would fail with its error
+    const ended = new Promise((resolve) => void tx.once("end", resolve)); // events.once would reject on the error
     await db.pool.query("select pg_terminate_backend($1)", [rows[0]?.pid]);
     await ended;
     await tx.query("select 1");
@@ -318,12 +318,12 @@ describe("two replicas of one database", () => {
         const onOther = (): boolean => at.front.open().get(survivor.port) === 2 * hosts;
         await eventually("all of them on the other one", () => onOther() && allBack(at.simulation, hosts), BACK_MS);
         await victim.start();
-        // The network breaks for half of them: they come back to both.
+        // Drop half of the connections, so that the agents spread over both replicas again.
         at.front.cut(0.5);
         const onBoth = (): boolean => Array.from(at.front.open().values()).every((count) => count > hosts / 8);
         const isWhole = (): boolean => onBoth() && at.front.connections() === 2 * hosts;
         await eventually("all of them, on both", () => isWhole() && allBack(at.simulation, hosts), BACK_MS);
-        // Before the next offers take the place of these: what is closed before it arrived is not sent any more.
+        // Wait before the next round closes these offers, because a closed offer is never sent.
         await everythingArrived(at.simulation, wanted);
       }
       await eventually("rows of both", async () => (await replicasInRows()) === 2);
@@ -347,7 +347,7 @@ async function connectAgent({ port }: Replica, instanceUid: string) {
 describe("one replica", () => {
   it("after a kill -9 its agents reconnect gradually and send only changes, and nothing is lost [A2]", async () => {
     const hosts = HOSTS;
-    // Fewer hosts before a narrower door: the same crowd.
+    // The small run has fewer hosts, so lower the accept rate to get the same reconnect storm.
     const at = await begin("storm", hosts, 1, FULL ? {} : { acceptRate: 100 });
     const [only] = at.replicas.all;
     const again = async (): Promise<void> => {
@@ -361,7 +361,8 @@ describe("one replica", () => {
     const wanted = nothingWanted();
     await everythingArrived(at.simulation, wanted);
     await eventually("nobody has just begun", () => allBeyond(EARLY_MESSAGES));
-    // Ended before the kill, so that rows know the last number of each: a sign of life is written within two seconds.
+    // Disconnect before the kill, so that each row has the agent's last sequence number. Heartbeat writes lag by up to
+    // two seconds.
     at.front.refuse(true);
     at.front.hangUp();
     await eventually("rows know that everybody is gone", async () => (await connected()) === 0);
@@ -387,7 +388,7 @@ describe("one replica", () => {
       { last: later, ending: { health: health(false) }, lost: 0n, asked: false },
       // The lost message may have been a heartbeat, but the server cannot know.
       { last: later, ending: {}, lost: 1n, asked: true },
-      // A restarted agent may have reached the same small number unheard.
+      // With a low sequence number, the agent may have restarted and reached the same number unnoticed.
       { last: 2n, ending: {}, lost: 0n, asked: true },
     ].map((it) => ({ ...it, uid: newUid() }));
     const written = (uid: string, sequence: bigint) =>
@@ -407,7 +408,7 @@ describe("one replica", () => {
     expect(await Promise.all(asked)).toEqual(cases.map((it) => it.asked));
   });
 
-  it("outlives a restart of the database: not ready, then ready, its agents stay connected, offers go on [A3]", async () => {
+  it("survives a database restart: it becomes ready again, keeps its agents connected, and sends offers [A3]", async () => {
     const hosts = 20;
     // An agent reconnects after three heartbeats without an answer, and this test counts connections.
     const at = await begin("database", hosts, 1, { heartbeat: "30s" });
@@ -420,14 +421,14 @@ describe("one replica", () => {
       return answer.status;
     };
     await expect.poll(ready).toBe(200);
-    // PostgreSQL itself ends, for all; whoever keeps it running starts it again.
+    // Stop the whole PostgreSQL server. The process that supervises it restarts it.
     const { rows } = await db.pool.query<{ file: string }>("select pg_read_file('postmaster.pid') as file");
     const pidOfPostgres = Number(rows[0]?.file.split("\n")[0]);
     const allowConnections = (allow: boolean): Promise<unknown> =>
       withConnection(ownServices().databaseUrl, "test", (client) =>
         client.query(`alter database ${new URL(db.url).pathname.slice(1)} allow_connections ${allow}`),
       );
-    // Closed until the outage is seen: the restart alone may be over between two probes.
+    // Refuse connections until the outage is seen, because the restart could finish between two probes.
     await allowConnections(false);
     process.kill(pidOfPostgres, "SIGINT");
     await eventually("PostgreSQL has ended", () => inspectProcess(pidOfPostgres) === undefined);

@@ -148,7 +148,7 @@ const TRANSPORTS = ["websocket", "http"] as const;
 describe.each(TRANSPORTS)("what agents report over %s", (by) => {
   beforeEach(() => void (transport = by));
 
-  it("becomes one row with normalised version, platform, labels and raw health", async () => {
+  it("becomes one row with normalized version, platform, labels and raw health", async () => {
     const agent = startCollector("Web-01");
     agent.state.agentDescription?.identifyingAttributes.set("service.version", "v0.161.0");
     agent.state.agentDescription?.nonIdentifyingAttributes.set("host.arch", "x86_64");
@@ -167,7 +167,7 @@ describe.each(TRANSPORTS)("what agents report over %s", (by) => {
     expect(row["health"]).toBeInstanceOf(Buffer);
   });
 
-  it("keeps healthy_since over equal reports and silence, and begins again with a new start time", async () => {
+  it("keeps healthy_since over equal reports and silence, and resets it when the start time changes", async () => {
     const agent = startCollector("since");
     const uid = agent.client.instanceUid;
     const first = (await rowWhere(uid, "healthy", (r) => r["healthy"] === true))["healthy_since"];
@@ -250,7 +250,7 @@ describe.each(TRANSPORTS)("what agents report over %s", (by) => {
     expect(row["unhealthy_components"]).toEqual([]);
   });
 
-  it("an agent that says goodbye is offline, and a deleted one registers again", async () => {
+  it("an agent that sends a disconnect message is offline, and a deleted one registers again", async () => {
     const agent = startCollector("gone");
     const uid = agent.client.instanceUid;
     await rowWhere(uid, "connected", (r) => r["connected"] === true);
@@ -272,7 +272,7 @@ describe.each(TRANSPORTS)("what agents report over %s", (by) => {
     expect(await rowOf(agent.client.instanceUid)).toBeUndefined();
   });
 
-  it("reports go on being written after the database ended every connection", async () => {
+  it("reports are still written after the database terminates every connection", async () => {
     const agent = startCollector("cut");
     await rowWhere(agent.client.instanceUid, "the row", () => true);
     await db.pool.query(
@@ -300,7 +300,7 @@ describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
     expect(await rowOf(updater.client.instanceUid)).toMatchObject({ link: "linked" });
   });
 
-  it("refuses another credential, says why, and audits it once [U19]", async () => {
+  it("refuses an updater with another credential, stores the reason, and audits it once [U19]", async () => {
     const foreign = await opamp.enroll(`foreign-${transport}`);
     const collector = startCollector("web-02");
     const updater = startUpdater("web-02", collector.client.instanceUid, { token: foreign.token });
@@ -314,7 +314,7 @@ describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
     });
   });
 
-  it("refuses another host [U19]", async () => {
+  it("refuses an updater on another host [U19]", async () => {
     const collector = startCollector("host-a");
     const updater = startUpdater("host-b", collector.client.instanceUid);
     await rowWhere(updater.client.instanceUid, "the mismatch", (r) => r["link"] === "mismatch");
@@ -324,7 +324,7 @@ describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
 describe("instance UIDs", () => {
   beforeEach(() => void (transport = "websocket"));
 
-  it("another credential for a UID gets a new one, and the owner's row stays", async () => {
+  it("an agent that claims the UID of another credential gets a new UID, and the owner's row is unchanged", async () => {
     const owner = startCollector("owner");
     const uid = owner.client.instanceUid;
     await rowWhere(uid, "the owner", () => true);
@@ -399,7 +399,7 @@ describe("sequence and full state", () => {
     await first.stop();
     const last = BigInt(String((await rowOf(uid))?.["sequence_num"]));
     expect(last).toBeLessThan(EARLY_MESSAGES);
-    // A new process told everything with number 0, and went on; what took it was killed before it wrote.
+    // Simulate a restarted agent whose full report (sequence 0) went to a replica that died before storing it.
     const second = await startOpamp(db);
     setups.push(second);
     const socket = new WebSocket(second.endpoint, { headers: { Authorization: `Bearer ${token}` } });
@@ -436,7 +436,7 @@ describe("sequence and full state", () => {
     ["a header that is not 0", Buffer.from("05aa", "hex")],
     ["a UID of 15 bytes", Buffer.from(`000a0f${"11".repeat(15)}`, "hex")],
     ["a UID of zeros", Buffer.from(`000a10${"00".repeat(16)}`, "hex")],
-    ["bytes that are no message", Buffer.from("000a10ffff", "hex")],
+    ["an undecodable frame", Buffer.from("000a10ffff", "hex")],
   ])("%s is answered as a bad request and ends the connection with 1007", async (_, frame) => {
     const socket = new WebSocket(opamp.endpoint, { headers: { Authorization: `Bearer ${token}` } });
     const answer = new Promise<ServerToAgent>((resolve) =>
@@ -500,7 +500,7 @@ describe("the sweep", () => {
     }
     clock.advance(400_000);
     await first.closed;
-    // It has been silent for longer than the one that was cut.
+    // The agent without heartbeats stays connected, although it was silent for longer than the disconnected one.
     const answered = new Promise((resolve) => patient.socket.once("pong", () => resolve("open")).ping());
     expect(await Promise.race([answered, patient.closed])).toBe("open");
     patient.socket.close();

@@ -30,10 +30,10 @@ let db: TestDatabase;
 let opamp: OpampSetup;
 let token: string;
 let folder: string;
-/** Version by artifact id, and who downloaded what. */
+/** Maps each artifact ID to its version. */
 const artifacts = new Map<string, string>();
 const downloads: { artifact: string; agent: string }[] = [];
-/** Bytes that are served in place of the right ones. */
+/** Wrong bytes to serve instead of the real archive, by artifact ID. */
 const served = new Map<string, Buffer>();
 const running: Simulation[] = [];
 
@@ -48,7 +48,7 @@ const serve: RequestListener = (request, response) => {
 
 beforeAll(async () => {
   db = await createTestDatabase();
-  // Agents that poll are told to ask every second.
+  // The heartbeat interval makes HTTP agents poll every second.
   opamp = await startOpamp(db, { onRequest: serve, heartbeatIntervalMs: 1_000 });
   ({ token } = await opamp.enroll("sims"));
   await db.pool.query(
@@ -141,7 +141,7 @@ const scenarioOf = (text: string): Scenario => {
   return { ...read.scenario, connectPerSecond: 1_000 };
 };
 
-/** What the database says, in the words of the simulator's account. */
+/** Reads the hosts from the database, in the shape of the simulator's `account()`. */
 async function accountOfDatabase(): Promise<Omit<HostAccount, "group" | "attempts">[]> {
   const { rows } = await db.pool.query<{ host: Omit<HostAccount, "group" | "attempts"> }>(
     `select json_build_object('name', c.host_name,
@@ -157,7 +157,7 @@ async function accountOfDatabase(): Promise<Omit<HostAccount, "group" | "attempt
   );
   return rows.map(({ host }) => host);
 }
-/** The account without what the database does not know, and with errors as the server stores them. */
+/** Drops the simulator's fields that the database does not store, and normalizes errors as the server does. */
 const comparable = (hosts: readonly HostAccount[]) =>
   hosts.map(({ name, collector: { config, ...collector }, updater }) => ({
     name,
@@ -314,7 +314,7 @@ events:
     await agreed(simulation);
   });
 
-  it("flaps, and stays a while at APPLYING", async () => {
+  it("can make a collector's health flap, and delay APPLIED", async () => {
     const simulation = await simulate("flap", {
       scenario: scenarioOf(
         "groups: [{name: flap, hosts: 1, step: 10ms, faults: [{kind: flapping, every: 400ms, for: 200ms}, {kind: config_slow, for: 1s}]}]",
@@ -399,7 +399,7 @@ describe("simulated hosts", () => {
     expect(new Set(downloads.map(({ agent }) => agent)).size).toBe(60);
   });
 
-  it("are the same after the simulator was started again with its state file", async () => {
+  it("keep their UIDs and versions when the simulator restarts with its state file", async () => {
     const stateFile = join(folder, "state.json");
     const first = await simulate("again", { stateFile });
     await linked("again");
@@ -414,7 +414,7 @@ describe("simulated hosts", () => {
     expect(await uids()).toEqual(before);
   });
 
-  it("that are renamed keep their new names over a restart, and their link follows", async () => {
+  it("that get new UIDs stay linked, and keep those UIDs over a restart", async () => {
     const stateFile = join(folder, "state.json");
     const uids = async () =>
       (await db.pool.query<{ uid: string }>("select uid from agents where connected order by uid")).rows.map(
@@ -425,7 +425,7 @@ describe("simulated hosts", () => {
     const before = await uids();
     await first.stop();
     running.splice(0);
-    // The names belong to the first credential: with another one the server gives new ones.
+    // The UIDs belong to the first credential, so the server assigns new ones when another credential is used.
     const other = await opamp.enroll("another");
     const second = await simulate("named", { stateFile, token: other.token });
     const renamed = await eventually("two new names, linked", async () => {
@@ -479,14 +479,14 @@ describe("simulated hosts", () => {
     expect(host?.attempt?.error).toMatch(new RegExp(`^${error}`));
     expect(host?.attempt?.healthy).toBe(!fault.startsWith("rollback_failed"));
     if (status === "rolled_back") expect(host?.attempt?.error).toMatch(/; rolled back to v0\.160\.0$/);
-    // The same content again: no attempt before the backoff is over.
+    // A new offer of the same archive starts no attempt until the backoff ends.
     const before = host?.attempt?.startNanos;
     await offer("fault", "0.161.0", "b");
     const [again] = await allOf("fault", 1, "the backoff", (it) => it.status?.error.includes("not before ") ?? false);
     expect(again?.attempt?.startNanos).toBe(before);
   });
 
-  it("refuse an archive whose bytes are not those of the offer", async () => {
+  it("refuse an archive that does not match the offer's checksum", async () => {
     await simulate("bytes");
     await linked("bytes");
     const id = Array.from(artifacts).find(([, version]) => version === "0.162.0")?.[0] ?? "";
@@ -498,7 +498,7 @@ describe("simulated hosts", () => {
     served.delete(id);
   });
 
-  it("vanish, stay offline or stay silent when told so", async () => {
+  it("simulate the vanish, offline and silent faults", async () => {
     const faults = ["odd-0001:vanish", "odd-0002:silent", "odd-0003:offline"].map(parseFault);
     const simulation = await simulate("odd", { hosts: 4, faults });
     expect(simulation.counts()).toEqual({ hosts: 4, connected: 3 });
@@ -531,7 +531,7 @@ describe("simulated hosts", () => {
     });
   });
 
-  it("the program says that it is ready, and ends by SIGTERM", async () => {
+  it("myriarch-sim reports readiness, and exits cleanly on SIGTERM", async () => {
     const tokenFile = join(folder, "token");
     await writeFile(tokenFile, `${token}\n`, { mode: 0o600 });
     const args = ["--server", opamp.endpoint, "--token-file", tokenFile, "--hosts", "2", "--prefix", "cli"];

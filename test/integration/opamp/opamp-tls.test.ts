@@ -1,4 +1,4 @@
-/** The listener with TLS of its own, and client certificates as credentials. */
+/** TLS termination in the server's listener, and client certificates as agent credentials. */
 import { once } from "node:events";
 import { connect, type AddressInfo } from "node:net";
 import { request } from "node:https";
@@ -51,7 +51,7 @@ const serverCertificate = () => authority.issue({ commonName: "server", dns: ["l
 
 type Shown = Partial<Issued> & { authorization?: string };
 
-/** The status of an upgrade. */
+/** Attempts a WebSocket upgrade and returns its HTTP status. */
 function knock({ cert, key, authorization }: Shown): Promise<number> {
   const headers = authorization === undefined ? {} : { authorization };
   const socket = new WebSocket(opamp.endpoint, { ca: authority.ca, headers, ...(cert && { cert, key }) });
@@ -93,7 +93,7 @@ const rowOf = (uid: string) => agentRow(db.pool, uid);
 describe.each([
   ["WebSocket", 101, knock],
   ["plain HTTP", 200, poll],
-] as const)("over %s", (_, welcome, attempt) => {
+] as const)("authentication over %s", (_, welcome, attempt) => {
   it("a certificate of our authority is a credential", async () => {
     expect(await attempt(await authority.issue({ commonName: "host-1" }))).toBe(welcome);
     expect(await attempt(await authority.issue({ commonName: "", dns: ["host-2.example.com"] }))).toBe(welcome);
@@ -104,11 +104,11 @@ describe.each([
     expect(await attempt({ authorization, ...(await foreign.issue({ commonName: "host-1" })) })).toBe(welcome);
   });
   it.each([
-    ["nothing", async () => ({})],
+    ["a request without a credential", async () => ({})],
     ["a certificate of another authority", () => foreign.issue({ commonName: "host-1" })],
-    ["one that is over", () => authority.issue({ commonName: "host-1", from: -600, until: -1 })],
-    ["one that is not valid yet", () => authority.issue({ commonName: "host-1", from: 600 })],
-    ["one that names nobody", () => authority.issue({ commonName: "" })],
+    ["an expired certificate", () => authority.issue({ commonName: "host-1", from: -600, until: -1 })],
+    ["a certificate that is not valid yet", () => authority.issue({ commonName: "host-1", from: 600 })],
+    ["a certificate without a name", () => authority.issue({ commonName: "" })],
     [
       "a refused token beside a good certificate",
       async () => ({
@@ -132,7 +132,7 @@ it("a certificate is stored as the agent's credential, and links an updater to i
   expect(await rowOf(collector.instanceUid)).toMatchObject({ credential: "cert:web-1" });
 });
 
-it("a subject that is denied loses its connections, and comes back when it is allowed", async () => {
+it("a denied certificate subject loses its connections, and reconnects once it is allowed again", async () => {
   const client = start(await authority.issue({ commonName: "lost" }), "otelcol", "lost");
   await eventually("the row", async () => (await rowOf(client.instanceUid))?.["connected"] === true);
   await db.pool.query("insert into denied_certificates (subject, reason, denied_by) values ('lost', 'stolen', 'test')");

@@ -110,7 +110,7 @@ describe("a watched collector", () => {
     expect(agent.received.filter((it) => it.remoteConfig ?? it.command ?? it.packagesAvailable)).toEqual([]);
   });
 
-  it("has no fault if it reports no health", async () => {
+  it("is not counted as unhealthy if it lacks the capability to report health", async () => {
     start("web-1", { capabilities: 0x5n }).report({ health: health(false) });
     await listed(1);
     expect(await list("healthy=true")).toMatchObject([{ health: { ok: true } }]);
@@ -184,7 +184,7 @@ describe("a watched collector", () => {
     const [first] = await listed(1);
     const later = start("web-1");
     await listed(2);
-    // As a host that lost power, it was last heard before the new process came.
+    // Simulate a power loss: the earlier process was last seen before the new one connected.
     await earlier.stop();
     await listed(1);
     await api.database.pool.query("update agents set last_seen_at = first_seen_at where uid = $1", [first?.uid]);

@@ -95,7 +95,7 @@ const rowOf = async ({ uid }: Agent): Promise<AgentRecord | undefined> =>
 const scopesOf = ({ host }: Updater): unknown[] =>
   heard.map(readAgentChange).flatMap((change) => (change?.hosts.includes(host) === true ? [change.scope] : []));
 
-test("status reports leave the row equal to memory, and name the host with their scope", async () => {
+test("after a status report the row matches the in-memory record, and the notification has the host and scope", async () => {
   const [updater, other] = [await addUpdater(), await addUpdater()];
   const reports = [
     update("downloading", PACKAGE_STATUS.downloading),
@@ -113,7 +113,7 @@ test("status reports leave the row equal to memory, and name the host with their
   await expect.poll(() => scopesOf(updater)).toEqual(["identity", "step", "progress", "status"]);
 });
 
-test("an intermediate step waits with its sequence number, and an outcome does not wait", async () => {
+test("an outcome is written at the next tick, but an intermediate step and its sequence number are delayed", async () => {
   const [stepping, ending] = [await addUpdater(), await addUpdater()];
   report(stepping, update("installing", PACKAGE_STATUS.installing));
   report(ending, update("succeeded", PACKAGE_STATUS.installed));

@@ -44,7 +44,7 @@ let folder: string;
 const closing: (() => Promise<unknown>)[] = [];
 /** What the server logged as an error, and values that PostgreSQL refused. */
 const errors: unknown[] = [];
-/** The message of an error that the running test causes, and the log entries that have it. */
+/** The message of an error that the running test causes on purpose. Its log entries go to `logged`, not `errors`. */
 let expected: string | undefined;
 const logged: unknown[] = [];
 
@@ -122,7 +122,7 @@ async function commit(objects: GitObject[]): Promise<string> {
   return id;
 }
 
-/** Two well-behaved hosts of the test's fleet. */
+/** Starts two well-behaved simulated hosts in the test's fleet. */
 async function simulate(): Promise<void> {
   const group = { name: "good", hosts: 2, version: OLD, step: "20ms", attributes: { test: world.fleet } };
   const read = parseScenario(JSON.stringify({ seed: 1, groups: [group] }), "test.yaml");
@@ -140,7 +140,7 @@ const goodHostsAreInSync = (commitId: string): Promise<unknown> =>
     return (await rowsOf(text, world.fleet, commitId)) === 2;
   });
 
-/** A healthy collector of the test's fleet that applies every configuration. */
+/** Connects a healthy collector in the test's fleet that applies every configuration. */
 async function connectCollector(
   hostName: string,
   version: string,
@@ -172,7 +172,10 @@ async function connectCollector(
   return uid;
 }
 
-/** The updater of `collector`. It answers a package offer with this status, and an attempt if it is downloading. */
+/**
+ * Connects an updater for `collector`. It answers a package offer with `status`, and also reports an attempt if that
+ * status is downloading.
+ */
 async function connectUpdater(hostName: string, collector: string, status: Partial<PackageStatus>): Promise<void> {
   const none = new Uint8Array();
   const versions = { agentHasVersion: OLD, agentHasHash: none, serverOfferedVersion: NEW, serverOfferedHash: none };
@@ -397,7 +400,7 @@ async function expectEveryReadToAnswer(hosts: readonly OddHost[], fleet: string,
   const views = ["facets=true", "perHost=true", "view=not_as_wanted", "view=not_delivering"];
   for (const url of [...urls, ...views.map((view) => `/agents?${view}`)]) {
     const { statusCode, body } = await ask(url);
-    // A 404 or 409 is an answer, but a route must not refuse a UID that the server has accepted.
+    // A 404 or 409 is acceptable, but a route must not refuse a UID that the server has accepted.
     const isRefused = statusCode === 400 && hosts.some(({ uids }) => uids.some((uid) => url.includes(uid)));
     const cause = statusCode < 500 ? body : api.log.findLast((line) => line.includes('"err"'));
     expect(statusCode >= 500 || isRefused, `${url}: ${statusCode} ${cause?.slice(0, 1_500)}`).toBe(false);
@@ -405,7 +408,10 @@ async function expectEveryReadToAnswer(hosts: readonly OddHost[], fleet: string,
   await databaseMetrics(await readDatabaseMetrics(world.pool)).metrics();
 }
 
-/** The test's fleet, and `odd`, whose blueprint and policy read reported values. */
+/**
+ * Returns the Git objects of the test's fleet and of fleet `odd`, whose blueprint and policy use values that agents
+ * report.
+ */
 function twoFleets(odd: string, round: number): GitObject[] {
   const reads = { name: "{{ agent.hostName }}", zone: '{{ agent.attributes["zone"] | default: "none" }}' };
   const own = objectsFor(

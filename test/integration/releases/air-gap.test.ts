@@ -1,4 +1,4 @@
-/** Runs the air-gap commands of docs/guides/releases.md as they stand, with a folder in the place of the internet. */
+/** Runs the air-gap commands of docs/guides/releases.md verbatim, with a local folder instead of the internet. */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -10,7 +10,7 @@ import { createArtifactWorld, type ArtifactWorld } from "../../support/worlds/ar
 let world: ArtifactWorld;
 let mirror: Server;
 let asked: string[];
-/** Answers that come before the file: by the end of the path. */
+/** Injected failures. The next request whose path ends with `end` gets `status` instead of the file. */
 let before: { end: string; status: number }[];
 beforeAll(async () => {
   mirror = createServer((request, response) => {
@@ -50,7 +50,7 @@ const told = async () =>
     )
   ).rows.map(({ data }) => [data["version"], data["code"], data["sha256"]]);
 
-test("a 5xx of one file is tried again; the archive is fetched once", async () => {
+test("a 5xx for the signature or checksum is retried, and the archive is downloaded only once", async () => {
   const ref = await world.publish("0.161.0");
   before = [
     { end: ".sigstore.json", status: 503 },
@@ -74,7 +74,7 @@ test("an invalid signature fails before the archive is downloaded, with one noti
   expect(await told()).toEqual([["0.15.2", "identity_version_mismatch", sha256]]);
   const audit = await world.pool.query("select from audit where code = 'identity_version_mismatch'");
   expect(audit.rowCount).toBe(2);
-  // the same name with other bytes and a right signature is another matter
+  // The refusal is not permanent: the same version is accepted with other bytes and a valid signature.
   await rm(`${world.mirror}/v0.15.2`, { recursive: true });
   expect(await world.fetch(await world.publish("0.15.2"))).toMatchObject({ state: "verified" });
   const { rows } = await world.pool.query(
@@ -92,7 +92,7 @@ test("an invalid signature fails before the archive is downloaded, with one noti
   ]);
 });
 
-test("the same bytes for two platforms are one artifact of the depots", async () => {
+test("identical archives for two platforms are stored once on the depots", async () => {
   const ref = await world.publish("0.170.0");
   for (const end of ["", ".sha256", ".sigstore.json"])
     await cp(`${file("0.170.0")}${end}`, `${file("0.170.0", "arm64")}${end}`);

@@ -31,7 +31,7 @@ const states = async () =>
 const lastAudit = async () =>
   (await world.pool.query("select principal, action, outcome, code from audit order by seq desc limit 1")).rows[0];
 
-test("updates desired set, generation and outbox atomically, is idempotent, and is undone by an upload", async () => {
+test("a deletion updates the desired set, generation and outbox atomically, is idempotent, and is undone by an upload", async () => {
   await upload();
   const before = (await readWantedSet(world.pool)).generation;
   expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining("depots remove 2 archives") as string });
@@ -46,14 +46,14 @@ test("updates desired set, generation and outbox atomically, is idempotent, and 
   expect(await lastAudit()).toMatchObject({ principal: "admin-owner", action: "release.delete", outcome: "accepted" });
   expect(await remove()).toMatchObject({ code: 0, out: mentioning("0.162.0", "already") });
   expect((await readWantedSet(world.pool)).generation).toBe(before + 1);
-  // nothing wants the staged bytes any more
+  // The staged archives are no longer needed, so they can be released.
   const proof = { execution: "e", generation: before + 1, minCopies: 3 };
   expect(await releasable(world.pool, HOLDER, proof)).toHaveLength(2);
   expect(await upload()).toMatchObject({ code: 0 });
   expect((await readWantedSet(world.pool)).artifacts).toHaveLength(2);
 });
 
-test("is refused with a list of the release's users, and the refusal is audited", async () => {
+test("deleting a release in use is refused with a list of what uses it, and the refusal is audited", async () => {
   await upload();
   await insertHosts(world.pool);
   await world.pool.query(
@@ -66,7 +66,7 @@ test("is refused with a list of the release's users, and the refusal is audited"
   expect(await states()).toMatchObject([{ wanted: true }, { wanted: true }]);
 });
 
-test("needs the role admin, a reason, and a release", async () => {
+test("a deletion needs the admin role, a reason and an existing release", async () => {
   await upload();
   expect(await remove("operator")).toMatchObject({ code: 1 });
   const url = "/api/v1/releases/otelcol-contrib/0.162.0";
@@ -78,7 +78,7 @@ test("needs the role admin, a reason, and a release", async () => {
   expect(await states()).toMatchObject([{ wanted: true }, { wanted: true }]);
 });
 
-test("an offer that is being opened and a deletion exclude each other, whoever comes first", async () => {
+test("an open offer blocks a deletion, and a deletion blocks new offers", async () => {
   await upload();
   const { rows } = await world.pool.query<{ id: string }>("select id from artifacts order by arch limit 1");
   const artifact = rows[0]?.id;
@@ -100,7 +100,7 @@ test("an offer that is being opened and a deletion exclude each other, whoever c
   }
 });
 
-test("of a release whose fetch failed takes it off the list", async () => {
+test("deleting a release whose fetch failed removes it from the list", async () => {
   await world.pool.query("insert into releases (distribution, version) values ('otelcol-contrib', '0.162.0')");
   await world.pool.query(
     `insert into artifacts (distribution, version, os, arch, file_name, source_url, state, error_code)

@@ -48,7 +48,7 @@ const SIGNER = { trustedRootFile: "", certificateIdentityRegexp: "", certificate
 beforeAll(async () => {
   api = await createTestApi();
   await insertHosts(api.database.pool);
-  await insertSnapshot(api.database.pool); // fleet demo wants otelcol-contrib 0.162.0
+  await insertSnapshot(api.database.pool); // the desired version of fleet demo is otelcol-contrib 0.162.0
   await api.app.listen({ host: "127.0.0.1", port: 0 });
   folder = await mkdtemp(join(tmpdir(), "myriarch-discovery-"));
   await writeFile(join(folder, "token"), api.tokens.operator, { mode: 0o600 });
@@ -97,7 +97,7 @@ const ctl = (...argv: string[]) => {
   return myrctl(argv, { MYRIARCH_SERVER: `http://127.0.0.1:${port}`, MYRIARCH_TOKEN_FILE: join(folder, "token") });
 };
 
-/** A mirror with these releases; of those in `bare` archives are listed and their files are not there yet. */
+/** Returns a mirror's request handler that lists these versions. Those in `bare` are listed but have no files yet. */
 function mirror(versions: readonly string[], { bare = [] as readonly string[], distribution = DIST } = {}) {
   const files = new Set(
     versions
@@ -156,7 +156,7 @@ describe("a newer release", () => {
       ["0.163.0", "superseded"],
     ]);
     expect(items[1]?.supersededBy).toBe(items[0]?.id);
-    answer = mirror(["0.163.0"]); // the source forgot the newest: no older one is news
+    answer = mirror(["0.163.0"]); // the newest release disappears; the older one is not announced again
     expect(await look()).toMatchObject({ told: [] });
   });
 
@@ -167,7 +167,7 @@ describe("a newer release", () => {
     expect(await look()).toMatchObject({ told: [{ version: "0.164.0" }] });
   });
 
-  test("of a distribution that no fleet uses is not asked about", async () => {
+  test("of a distribution that no fleet uses is not requested", async () => {
     answer = mirror(["0.163.0"], { distribution: "otelcol" });
     expect(await look()).toMatchObject({ state: "looked", told: [] });
     expect(asked).toEqual(["GET /mirror/", expect.stringContaining(`/v0.163.0/${DIST}_`)]);
@@ -213,7 +213,7 @@ describe("a source", () => {
     });
   });
 
-  test("with a feed of its own is asked there", async () => {
+  test("with a configured feed is polled through that feed", async () => {
     const files = mirror(["0.163.0"]);
     answer = (request, response) =>
       request.url === "/releases.atom"
@@ -230,25 +230,28 @@ describe("a source", () => {
 
   test.each([
     ["lists nothing", 404, "", "release_index_missing"],
-    ["wants a credential", 403, "", "release_index_missing"],
+    ["requires a credential", 403, "", "release_index_missing"],
     ["is broken", 500, "", "artifact_unreachable"],
-    ["asks for patience", 429, "", "artifact_unreachable"],
-    ["answers another page", 200, "please sign in", "release_index_malformed"],
-    ["says too much", 200, `<html>${" ".repeat(5 * 1024 ** 2)}</html>`, "release_index_malformed"],
-  ])("that %s fails with its cause, is asked again sooner, and loses nothing", async (_, status, body, code) => {
-    answer = mirror(["0.163.0"]);
-    await look();
-    answer = (_request, response) => void response.writeHead(status).end(body);
-    expect(await look()).toMatchObject({ state: "failed", code, againMs: 900_000 });
-    const { items, discovery } = await notices();
-    expect(items).toHaveLength(1);
-    expect(discovery).toMatchObject({ newest: "0.163.0", error: { code } });
-    const said = await ctl("notices", "list");
-    expect(said.out).toContain(`(${code})`);
-    answer = mirror(["0.163.0"]);
-    expect(await look()).toMatchObject({ state: "looked" });
-    expect((await notices()).discovery?.error).toBeNull();
-  });
+    ["is rate limited", 429, "", "artifact_unreachable"],
+    ["returns an unrelated page", 200, "please sign in", "release_index_malformed"],
+    ["returns an oversized page", 200, `<html>${" ".repeat(5 * 1024 ** 2)}</html>`, "release_index_malformed"],
+  ])(
+    "that %s fails with its cause, is polled again sooner, and keeps its known releases",
+    async (_, status, body, code) => {
+      answer = mirror(["0.163.0"]);
+      await look();
+      answer = (_request, response) => void response.writeHead(status).end(body);
+      expect(await look()).toMatchObject({ state: "failed", code, againMs: 900_000 });
+      const { items, discovery } = await notices();
+      expect(items).toHaveLength(1);
+      expect(discovery).toMatchObject({ newest: "0.163.0", error: { code } });
+      const said = await ctl("notices", "list");
+      expect(said.out).toContain(`(${code})`);
+      answer = mirror(["0.163.0"]);
+      expect(await look()).toMatchObject({ state: "looked" });
+      expect((await notices()).discovery?.error).toBeNull();
+    },
+  );
 
   test("that never finishes its response times out", async () => {
     answer = (_request, response) => void response.writeHead(200).write("<html>");
@@ -261,12 +264,12 @@ describe("a source", () => {
     expect(await look()).toMatchObject({ state: "failed", code: "artifact_unreachable" });
   });
 
-  test("that leads to another scheme is not followed", async () => {
+  test("that redirects to another URL scheme is not followed", async () => {
     answer = (_request, response) => void response.writeHead(302, { location: "file:///etc/passwd" }).end();
     expect(await look()).toMatchObject({ state: "failed", code: "artifact_redirect_refused" });
   });
 
-  test("is not asked when that is switched off, or no fleet has a version", async () => {
+  test("is not polled when discovery is disabled, or no fleet has a version", async () => {
     expect(await look({ discoverEveryMs: 0 })).toEqual({ state: "off", againMs: 0 });
     await api.database.pool.query("update snapshots set objects = objects #- '{0,spec,version}'");
     expect(await look()).toEqual({ state: "unused", againMs: 900_000 });
@@ -329,7 +332,7 @@ describe("GitHub's releases API", () => {
     expect(pages()).toBe(20);
   });
 
-  test.each([0, 1])("is left alone until its rate limit ends, with %i requests left", async (remaining) => {
+  test.each([0, 1])("is not polled until its rate limit resets, with %i requests left", async (remaining) => {
     const github = Object.assign(serve([...nightlies(10), ...release(163)]), { remaining });
     const againMs = github.resetAt.getTime() - api.clock.now.getTime();
     const limited = { state: "failed", code: "release_index_rate_limited", againMs };
@@ -347,7 +350,7 @@ describe("GitHub's releases API", () => {
   test.each([
     ["You have exceeded a secondary rate limit.", "release_index_rate_limited"],
     ["Resource not accessible by personal access token", "release_index_refused"],
-  ])("answers 403 with the message %s", async (message, code) => {
+  ])("has its 403 classified by the message: %s", async (message, code) => {
     answer = (_request, response) => void response.writeHead(403).end(JSON.stringify({ message }));
     expect(await check({ releasesToken })).toMatchObject({ code, againMs: 900_000 });
   });
@@ -477,7 +480,7 @@ describe("a notice", () => {
     expect((await acknowledge(id, "operator", { coment: "typo" })).statusCode).toBe(400);
   });
 
-  test("is an event when it opens and when it is acknowledged", async () => {
+  test("emits an event when it opens and when it is acknowledged", async () => {
     const seen: object[] = [];
     const both = Promise.withResolvers<void>();
     const stop = await api.hub.subscribe((event) => {
@@ -545,7 +548,7 @@ describe("a notice", () => {
       },
     ]);
     await pool.query("update artifacts set state = 'fetching', error_code = null, error_message = null");
-    expect((await notices()).items).toHaveLength(1); // tried again is not mended
+    expect((await notices()).items).toHaveLength(1); // a retry alone does not close the notice
     await pool.query("update artifacts set state = 'verified'");
     expect((await notices("?state=settled")).items.map(({ settled }) => settled)).toMatchInlineSnapshot(`
       [

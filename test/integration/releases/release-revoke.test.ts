@@ -48,7 +48,7 @@ async function atTheSecondWave(): Promise<void> {
   await world.state(1, "waiting_approval");
 }
 
-test("its rollout stops and says why, resume does not help, and unrevoke lets it go on", async () => {
+test("revoking a release pauses its rollout with the reason; resume has no effect, and unrevoke resumes it", async () => {
   await atTheSecondWave();
   await revoke();
   expect(await world.state(1, "paused")).toMatchObject({
@@ -63,7 +63,7 @@ test("its rollout stops and says why, resume does not help, and unrevoke lets it
   expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
 });
 
-test("unsent offers are withdrawn, and started hosts finish", async () => {
+test("revoking a release withdraws unsent offers, and lets started hosts finish", async () => {
   for (let i = 0; i < 3; i += 1) await world.hosts.add(`h${i}`);
   world.hosts.script("h0", { stopsAt: "installing" });
   for (const name of ["h1", "h2"]) world.hosts.script(name, "unsent");
@@ -84,7 +84,7 @@ test("unsent offers are withdrawn, and started hosts finish", async () => {
   await world.state(1, "succeeded");
 });
 
-test("a rollout of a release that was revoked before is held from its first moment, and goes on when that is lifted", async () => {
+test("a rollout of an already revoked release starts paused, and resumes after unrevoke", async () => {
   await transaction(world.pool, (tx) => revokeRelease(tx, BAD, entry("eats disks"), new Date()));
   await world.hosts.add("h0");
   await world.commit("0.161.0");
@@ -125,7 +125,7 @@ test("rollback and abort work while the release is revoked", async () => {
   expect(await world.hosts.versions()).toEqual({ "0.160.0": 3 });
 });
 
-test("over REST: only for admins, with a reason, audited, and repeating it is safe", async () => {
+test("the revoke API needs the admin role and a reason, is audited, and is idempotent", async () => {
   const refreshed: string[] = [];
   let told = true;
   const api = await createTestApi({

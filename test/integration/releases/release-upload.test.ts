@@ -103,11 +103,11 @@ describe("a folder", () => {
     ]);
   });
 
-  test("that is sent again is harmless, and feeds replication again", async () => {
+  test("that is uploaded again keeps the generation, is staged again, and triggers replication", async () => {
     const folder = await world.publish("0.162.0");
     await world.myrctl(["artifacts", "upload", folder]);
     const at = await generation();
-    // replicated meanwhile, and lost since: rows know the bytes, nobody has them
+    // Simulate a lost artifact: its row exists, but neither staging nor a depot has the bytes.
     await world.pool.query("delete from staging");
     const again = await world.myrctl(["artifacts", "upload", folder]);
     expect(again).toMatchObject({ code: 0, out: mentioning("already") });
@@ -164,7 +164,7 @@ describe("an interruption", () => {
     expect(await artifacts()).toEqual([]);
     const { json } = await world.api.app.inject({ url: "/api/v1/releases", headers: world.api.as.viewer });
     expect(json()).toEqual({ items: [] });
-    // what is staged of it is not released as something that nobody wants, and goes on after a restart
+    // The staged part of an unfinished upload is not released as unneeded, and a new upload completes it.
     const proof = { execution: "e", generation: await generation(), minCopies: 3 };
     expect(await releasable(world.pool, HOLDER, proof)).toEqual([]);
     expect(await world.myrctl(["artifacts", "upload", folder])).toMatchObject({ code: 0 });
@@ -216,7 +216,7 @@ describe("an interruption", () => {
     expect(await readdir(join(world.stagingDir, "partial"))).toEqual([`upload-${"b".repeat(64)}`]);
   });
 
-  test("of two concurrent uploads, one writes and the other is told so", async () => {
+  test("of two concurrent uploads of one archive, the second fails with upload_busy", async () => {
     const store = uploadStore(world.stagingDir, world.pool);
     const piece = { fileName: "x.tar.gz", sha256: "c".repeat(64), sizeBytes: 10, offset: 0 };
     let begun = (): void => undefined;
@@ -251,13 +251,13 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     [".sha256", /0_linux_amd64\.tar\.gz\.sha256(?![.]\w)/],
     [".sigstore.json", /0_linux_amd64\.tar\.gz\.sigstore\.json(?![.]\w)/],
     ["", /0_linux_amd64\.tar\.gz(?![.]\w)/],
-  ])("a folder without %s", async (suffix, expected) => {
+  ])("for a folder that lacks the file ARCHIVE%s", async (suffix, expected) => {
     const folder = await world.publish("0.162.0");
     await rm(archive(folder, "0.162.0") + suffix);
     expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringMatching(expected) as string });
   });
 
-  test("an archive that was damaged on its way", async () => {
+  test("for a corrupt archive", async () => {
     const folder = await world.publish("0.162.0");
     await truncate(archive(folder, "0.162.0"), 100);
     expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringContaining("is corrupt") as string });
@@ -274,7 +274,7 @@ describe("an upload is refused with its cause before any byte is sent", () => {
       { identity: "https://github.com/someone/else/.github/workflows/base-release.yaml@refs/tags/v0.162.0" },
       /is not accepted \(identity_mismatch\)/,
     ],
-  ])("what is %s", async (_, sign: { tag?: string; identity?: string }, expected) => {
+  ])("for an archive that is %s", async (_, sign: { tag?: string; identity?: string }, expected) => {
     const folder = await world.publish("0.162.0", { sign });
     const said = await refusal(folder.replace(/v0\.162\.0$/, sign.tag ?? "v0.162.0"));
     expect(said).toMatchObject({ code: 1, err: expect.stringMatching(expected) as string });
@@ -286,12 +286,12 @@ describe("an upload is refused with its cause before any byte is sent", () => {
   test.each([
     ["solaris_sparc", /platform solaris_sparc/],
     ["linux_x64", /platform linux_x64/],
-  ])("the platform %s", async (platform, expected) => {
+  ])("for the unknown platform %s", async (platform, expected) => {
     const folder = await world.publish("0.162.0", { platforms: [platform] });
     expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringMatching(expected) as string });
   });
 
-  test("a folder with two versions, an empty one, one with a strange name", async () => {
+  test("for a folder that has two versions, is empty, has a misnamed archive or does not exist", async () => {
     const folder = await world.publish("0.162.0");
     const other = await world.publish("0.163.0");
     for (const name of await readdir(other)) await copyFile(join(other, name), join(folder, name));
@@ -303,7 +303,7 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     expect((await refusal(join(empty, "nowhere"))).err).toEqual(mentioning(join(empty, "nowhere")));
   });
 
-  test("the version of a name that is not that of the request, and an archive above 1 GiB", async () => {
+  test("for a file name with another version, an archive above 1 GiB or a malformed checksum", async () => {
     const folder = await world.publish("0.162.0");
     expect((await open(folder, "0.163.0")).json()).toMatchObject({ code: "invalid_request" });
     expect((await open(folder, "0.162.0", { sizeBytes: 1024 ** 3 + 1 })).json()).toMatchObject({
@@ -312,7 +312,7 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     expect((await open(folder, "0.162.0", { checksum: "none" })).json()).toMatchObject({ code: "checksum_malformed" });
   });
 
-  test("the same version with other bytes, also when it was deleted meanwhile", async () => {
+  test("for a known version with different bytes, even after that version was deleted", async () => {
     await world.myrctl(["artifacts", "upload", await world.publish("0.162.0")]);
     const other = await world.publish("0.162.0");
     const refused = { code: 1, err: expect.stringContaining("artifact_changed") as string };
@@ -323,7 +323,7 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     expect(await world.myrctl(["artifacts", "upload", other])).toMatchObject(refused);
   });
 
-  test("everybody but an admin", async () => {
+  test("for a user without the admin role", async () => {
     const folder = await world.publish("0.162.0");
     expect(await world.myrctl(["artifacts", "upload", folder], { role: "operator" })).toMatchObject({ code: 1 });
     const put = await world.api.app.inject({
@@ -334,7 +334,7 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     expect(put.statusCode).toBe(403);
   });
 
-  test("a release too large for this host's staging or for the depots", async () => {
+  test("for a release that does not fit in staging or on the depots", async () => {
     const folder = await world.publish("0.162.0");
     vi.spyOn(world.store, "freeBytes").mockResolvedValueOnce(64 * 1024 ** 2);
     expect((await open(folder, "0.162.0")).json()).toMatchObject({
@@ -351,12 +351,12 @@ describe("an upload is refused with its cause before any byte is sent", () => {
       status: 507,
       detail: mentioning(2, "d1", "0.0 MiB"),
     });
-    // one that does not answer is not asked for room
+    // An unreachable depot is left out of the free space check.
     await world.pool.query("update depots set error = 'away' where node_id = 'd1'");
     expect((await open(folder, "0.162.0")).statusCode).toBe(200);
   });
 
-  test("by a host without a worker, or whose worker is about to end", async () => {
+  test("on a server whose worker is missing or draining", async () => {
     const folder = await world.publish("0.162.0");
     const { id } = world.worker;
     await noteDraining(world.pool, id, new Date(), new Date());
