@@ -5,7 +5,7 @@ import { verifyKeyStatement } from "./key-statement.ts";
 import { loadTrustedRoot } from "./policy.ts";
 import { readSignature, verifyArtifactSignature } from "./signature.ts";
 
-/** What the signature proved; kept with the artifact and shown. A key has only an `identity`. */
+/** The verified signer, which is stored with the artifact. For a public key, only `identity` is set. */
 export type Proof = { identity: string; issuer: string; repository: string; logIndex: string; signedAt: string[] };
 
 /**

@@ -171,7 +171,7 @@ export async function replicationExecution(input: ExecutionInput): Promise<Execu
     // 5. Upload staged files. 6. Copy between depots, as soon as the source has the file.
     const plan = await control.planWork(it);
     done.lost = plan.lost;
-    // Saves the billable patch marker in `transfer`. Older histories lack `isEmpty`, so they replay unchanged.
+    // Skipping `transfer` avoids its billable patch marker. Older histories lack `isEmpty`, so they replay unchanged.
     if (plan.isEmpty !== true) await transfer(input, it, plan);
     return await close("ended");
   } catch (error) {
@@ -203,7 +203,7 @@ async function transfer(input: ExecutionInput, it: Execution, plan: Planned): Pr
       await abandonIfLost(error, holder);
     }
   };
-  // One activity uploads to all depots. Uploads go to random depots, so one activity for each would double the history.
+  // One activity uploads to all depots. Depots are picked at random, so an activity per depot would double the history.
   const pushAll = async (holder: string): Promise<void> => {
     try {
       await onHost(holder, input).pushStaged(it);

@@ -39,7 +39,7 @@ export async function catchUp({ fleet }: CatchUpInput): Promise<void> {
   await continueAsNew<typeof catchUp>({ fleet });
 }
 
-/** Returns whether nothing is left to do. */
+/** Runs one step of the catch-up. Returns true if no work remains. */
 async function step(run: RolloutRun, view: Loaded): Promise<boolean> {
   if (view.ending === "abort") {
     const input = { ...run.ref, outcome: "aborted", because: null, run: view.run } as const;
@@ -62,7 +62,7 @@ async function step(run: RolloutRun, view: Loaded): Promise<boolean> {
       { ...run.ref, ...scope, holds: holdsText(view.holds), quantumMs: MAX_WATCH_MS },
     ]),
   );
-  // An activity that has free slots to report brings no rows.
+  // A `slots_free` result may have no view. Skip `accept` then, because it would force a reload.
   if (seen.view !== undefined || seen.reason !== "slots_free") run.accept(seen.view);
   return seen.reason === "done" || seen.reason === "ending";
 }

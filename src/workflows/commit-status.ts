@@ -8,7 +8,7 @@ import { escapeMarkdown } from "../domain/escape-markdown.ts";
 import { hostDelayMs } from "../domain/git-host/schedule.ts";
 import { QUEUES } from "../temporal/messages.ts";
 
-/** Bounds the history. The statuses stay due, so another run follows. */
+/** Limits the size of the workflow history. Unposted statuses stay due, so a worker starts another run. */
 const TRIES_PER_RUN = 100;
 
 const { postCommitStatuses } = proxyActivities<StatusActivities>({

@@ -37,23 +37,26 @@ export type Controlled = {
   readonly ref: RolloutRef;
   /** Null until the rollout has been loaded. */
   view: Loaded | null;
-  /** The signals of this run. The workflow continues as new long before Temporal's limit. */
+  /** The number of signals that this run has received. The workflow continues as new long before Temporal's limit. */
   signals: number;
-  /** Unknown signals filled the run: a waiting loop must wake up to continue as new. */
+  /** True if an unknown signal brought the run to its signal limit. A waiting loop must then continue as new. */
   isFlooded: boolean;
   afterControl(view: Loaded): void;
 };
-/** Histories of release 0.1.0 have neither. */
+/** Both features are off when a history of release 0.1.0 is replayed. */
 type Features = { isOrdered: boolean; auditsUnknown: () => boolean };
 
-/** The server refuses the 10,001st signal. */
+/** Far below Temporal's limit of 10,000 signals per run. */
 export const CONTINUE_AFTER_SIGNALS = 200;
 
-/** Call it after the other handlers are set and before anything is awaited: signals may be waiting. */
+/**
+ * Sets the control handlers. Call it after setting the other handlers and before the first await, because signals may
+ * already be queued.
+ */
 export function handleControls(workflow: Controlled, features?: Features): void {
   const { isOrdered = true, auditsUnknown = () => true } = features ?? {};
   let tail: Promise<unknown> = Promise.resolve();
-  /** One control after the other, in the order in which they arrived. Cancelling the workflow drops none of them. */
+  /** Runs controls one at a time, in order of arrival. Cancelling the workflow drops none of them. */
   const inOrder = <T>(work: () => Promise<T>): Promise<T> => {
     const run = isOrdered ? (): Promise<T> => CancellationScope.nonCancellable(work) : work;
     const mine = tail.then(run, run);
@@ -73,7 +76,7 @@ export function handleControls(workflow: Controlled, features?: Features): void 
   });
   const onAny = (name: string, request?: unknown): Promise<void> =>
     signalKindOf(name) === "signal" ? onControl(name as Control, request) : onUnknown(name, request);
-  // Named handlers get the signals that wait at the start name by name: `resume, pause` would become `pause, resume`.
+  // The default handler comes first: named handlers get queued signals grouped by name, which would reorder them.
   if (isOrdered) setDefaultSignalHandler(onAny);
   for (const control of CONTROLS) {
     setHandler(controlSignals[control], (request) => onControl(control, request));

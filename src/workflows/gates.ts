@@ -1,6 +1,6 @@
 /**
- * The gates on the hosts that a rollout has updated. They run beside its steps and waits, as one activity, for as long as they
- * have something to check: an unwell host, data flow between waves, or the analysis of an ended wave.
+ * Evaluates gates on the hosts that a rollout has updated. One activity runs in parallel with the rollout's steps while
+ * there is something to check: an unhealthy host, data flow between waves, or the analysis of an ended wave.
  */
 import { condition, isCancellation, setHandler } from "@temporalio/workflow";
 import { isFinalState } from "../domain/rollout/phases.ts";

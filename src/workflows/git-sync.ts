@@ -101,7 +101,10 @@ const applyRevision = (revision: Fetched): Promise<Applied> =>
     [revision],
   );
 
-/** Runs last, so that it delays no rollout. False: commits are left to read, so the next poll follows at once. */
+/**
+ * Records the commit history last, so that it delays no rollout. Returns false if more commits must be read, and the
+ * next poll then starts at once.
+ */
 async function recordHistory(revision: Fetched | undefined): Promise<boolean> {
   if (revision?.needsHistory !== true || !patched("record-history")) return true;
   const options = { summary: `read the history of ${short(revision)}`, retry: { maximumAttempts: 3 } };

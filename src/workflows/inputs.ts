@@ -17,7 +17,7 @@ export type RolloutResult = { state: FinalState };
 export type WaveInput = {
   fleet: string;
   n: number;
-  /** Null: the whole rollout, for a rollback or a drain. */
+  /** The wave index. Null for a rollback or a drain, which cover the whole rollout. */
   k: number | null;
   direction: Direction;
   /** The holds that the parent workflow has seen. */
@@ -25,5 +25,5 @@ export type WaveInput = {
   /** Absent up to release 0.3.0. `name` and `waitsFor` are for summaries, and `runId` is for the signal `decided`. */
   story?: { name: string; waitsFor: string; recordedId: number; runId: string };
 };
-/** `view`: the rollout after the wave. */
+/** `view` is the state of the rollout after the wave. */
 export type WaveResult = { reason: "done" | "ending"; view?: Loaded };

@@ -26,7 +26,7 @@ const { deliverNotification } = proxyActivities<NotifyActivities>({
   taskQueue: QUEUES.notify,
   startToCloseTimeout: "2m",
   heartbeatTimeout: "15s",
-  // The activity sets the delay. This one applies when the worker died during a try.
+  // The activity normally sets its own retry delay. These intervals apply if the worker dies during a try.
   retry: { initialInterval: "10s", maximumInterval: "60s", maximumAttempts: MOST_TRIES },
 });
 

@@ -5,7 +5,10 @@ import { poke } from "../temporal/messages.ts";
 /** `poked`: set by continue-as-new when a wake signal arrived while the previous run was ending. */
 export type PeriodicInput = { poked?: boolean };
 
-/** `check` returns the longest wait until the next check; 0 waits for a wake signal. A new run begins after `checks`. */
+/**
+ * `check` returns the milliseconds until the next check, or 0 to wait only for a wake signal. The workflow continues as
+ * new after `checks` checks.
+ */
 export async function runPeriodically(
   input: PeriodicInput,
   checks: number,

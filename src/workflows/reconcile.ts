@@ -21,7 +21,7 @@ import { isLong } from "./legacy/wave.ts";
 
 export type ReconcileInput = { poked?: boolean };
 
-/** For plans that were recorded without `coalesceMs`. */
+/** The default for plan results in older histories, which lack `coalesceMs`. */
 const COALESCE_MS = 1_000;
 /** Changes that are not urgent, and lost workflows, are checked this often. */
 const WATCHDOG_MS = 60_000;

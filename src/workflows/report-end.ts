@@ -1,4 +1,7 @@
-/** Notifies the worker when a run ends, for its span. A sink adds nothing to the history and is not called during replay. */
+/**
+ * Notifies the worker when a run ends, so that it can record the run's trace span. A sink adds nothing to the history
+ * and is not called during replay.
+ */
 import {
   ContinueAsNew,
   isCancellation,
@@ -25,7 +28,7 @@ export const interceptors: WorkflowInterceptorsFactory = () => ({
   ],
 });
 
-/** Any other error fails only the workflow task, and the run continues. */
+/** Reports only errors that end the run. Any other error fails just the workflow task. */
 function reportThrown(error: unknown): void {
   if (error instanceof ContinueAsNew) runs.ended("continued");
   else if (isCancellation(error)) runs.ended("cancelled");

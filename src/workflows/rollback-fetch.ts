@@ -11,10 +11,12 @@ const { fetchRollbackArchive } = proxyActivities<ArtifactActivities>({
   retry: { maximumInterval: "60 s" },
 });
 
-/** About as long as a rollout waits. After that, the scheduled retries take over. */
+/**
+ * Retries of a `busy` result last about as long as a rollout waits for the archive. Scheduled retries then take over.
+ */
 const MAX_TRIES = 60;
 
-/** `code` says why the archive is unavailable. */
+/** `code` is the reason why the archive is unavailable, or null on success. */
 export async function rollbackFetch(ref: ArtifactRef): Promise<{ code: string | null }> {
   for (let tries = 1; ; tries += 1) {
     const result = await fetchRollbackArchive(ref);

@@ -1,6 +1,7 @@
 /**
- * One run of a rollout or a catch-up: its copy of the rows, and the decisions that its history still lacks. Activities and
- * waves bring both with their results, so the rows are read only at the start and after a change from outside.
+ * The state of one run of a rollout or catch-up workflow: a copy of its database rows, and the decisions that are not
+ * yet in its history. Activities and waves return both, so the rows are read only at the start and after an external
+ * change.
  */
 import { allHandlersFinished, condition, setHandler, workflowInfo } from "@temporalio/workflow";
 import type { Loaded, RolloutRef } from "../activities/rollout/read-story.ts";
@@ -29,14 +30,14 @@ export class RolloutRun implements Controlled {
   isFlooded = false;
   /** Counts the wake signals and controls. */
   messages = 0;
-  /** The last decision that is recorded or in `#unrecorded`. */
+  /** The ID of the last decision that is in the history or queued in `#unrecorded`. */
   recordedId: number;
   readonly #continueAfter: number;
   readonly #unrecorded: Unrecorded[] = [];
   #recording = 0;
   #isFirst = true;
   #shown: Loaded | null = null;
-  /** Why the rows must be read. */
+  /** Why the rows must be read again. Undefined while `view` is current. */
   #stale: string | undefined = "the workflow started";
 
   constructor(input: { fleet: string; n: number; recordedId?: number; continueAfter?: number }) {
@@ -52,12 +53,12 @@ export class RolloutRun implements Controlled {
     setHandler(supersede, () => wake("a newer change is waiting"));
   }
 
-  /** Names the rollout for an activity. */
+  /** Identifies the rollout in an activity's input. */
   get ref(): RolloutRef & { recordedId: number } {
     return { fleet: this.fleet, n: this.n, recordedId: this.recordedId, ...(this.#isFirst && { isFirst: true }) };
   }
 
-  /** `update` has something to do. */
+  /** True if `update` must read the rows, record decisions or refresh what the Temporal UI shows. */
   get isBehind(): boolean {
     return this.#stale !== undefined || this.#unrecorded.length > 0 || this.#shown !== this.view;
   }
@@ -81,7 +82,10 @@ export class RolloutRun implements Controlled {
     this.accept(view);
   }
 
-  /** Takes the result of an activity or a wave. Results can overtake each other, and then the rows are read again. */
+  /**
+   * Adopts the view that an activity or a wave returned. Results can arrive out of order, so an older or missing view
+   * causes a reload.
+   */
   accept(view: Loaded | undefined): void {
     if (view?.rev === undefined || view.rev < (this.view?.rev ?? 0)) this.reload();
     else this.#take(view);
@@ -97,7 +101,7 @@ export class RolloutRun implements Controlled {
     return this.view;
   }
 
-  /** Waits for `work`, and meanwhile calls `update` whenever there is a need. */
+  /** Waits for `work`, and meanwhile calls `update` whenever `isBehind` is true. */
   async during<T>(work: Promise<T>): Promise<T> {
     const progress = { isOver: false };
     const finish = (): void => void (progress.isOver = true);
@@ -109,7 +113,7 @@ export class RolloutRun implements Controlled {
     }
   }
 
-  /** Leaves no message unanswered and no decision unrecorded. */
+  /** Waits until all message handlers have finished and all decisions are recorded. */
   async settle(): Promise<Loaded> {
     for (;;) {
       const view = await this.update();
@@ -118,7 +122,7 @@ export class RolloutRun implements Controlled {
     }
   }
 
-  /** No step waits for this. Activities keep the order in which they were scheduled. */
+  /** Records a decision as an activity, without waiting for it. The history keeps activities in scheduling order. */
   #record({ summary, at, details, isFailure }: Unrecorded): void {
     const done = (): void => void (this.#recording -= 1);
     this.#recording += 1;
@@ -132,7 +136,7 @@ export class RolloutRun implements Controlled {
     const [before, { ref }] = [this.view, this];
     const view = await brief.loadRollout.executeWithOptions({ summary: `read the rollout: ${cause}` }, [ref]);
     if (this.view !== before) return this.accept(view);
-    // A restored database is behind the workflow, and still right.
+    // After a restore, the database may be behind the workflow. It is still the source of truth.
     this.recordedId = Math.min(this.recordedId, view.story?.lastId ?? Infinity);
     this.#take(view);
   }
@@ -141,7 +145,7 @@ export class RolloutRun implements Controlled {
     this.view = view;
     if (story === undefined) return;
     const events = story.events.filter(({ id }) => id > this.recordedId);
-    // Some of the decisions behind this event are recorded already.
+    // An event can combine several decisions. If some of them are already recorded, reload to avoid duplicates.
     if (events.some(({ firstId }) => firstId <= this.recordedId)) return this.reload();
     if (this.#isFirst && story.plan !== undefined) this.#unrecorded.push(story.plan);
     this.#unrecorded.push(...events);

@@ -80,7 +80,7 @@ async function chooseHosts(run: RolloutRun, view: Loaded, k: number): Promise<vo
   run.accept(await steps.openWave.executeWithOptions({ summary }, [{ ...run.ref, k }]));
 }
 
-/** The timer of a wait without a deadline, so that the timeline shows it. */
+/** A wait without a deadline still gets a timer of this length, so that Temporal's timeline shows the wait. */
 const LONGEST_WAIT_MS = 365 * 86_400_000;
 /** Prevents a busy loop when the worker's clock is behind Temporal's. */
 const LEAST_WAIT_MS = 1_000;

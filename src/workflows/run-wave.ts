@@ -1,4 +1,4 @@
-/** Runs a wave as a child workflow of its rollout, and takes the decisions that the wave passes on. */
+/** Runs a wave as a child workflow of its rollout, and receives the decisions that the wave signals. */
 import { ChildWorkflowFailure, TerminatedFailure, WorkflowExecutionAlreadyStartedError } from "@temporalio/common";
 import {
   CancellationScope,
@@ -33,7 +33,7 @@ export function createWaveRunner(run: RolloutRun): RunWave {
   // A reset changes `runId`, which would make the replay take another path.
   const runId = workflowInfo().originalExecutionRunId;
   let isRunning = false;
-  // No step is decided from such a signal: the wave's result replaces it.
+  // The signaled view never decides a step, because the wave's result replaces it first.
   setHandler(decided, (message) => {
     const isOurs = isRunning && message?.runId === runId;
     run.accept(isOurs && isViewOf(run.view, message.view) ? message.view : undefined);
@@ -54,7 +54,10 @@ export function createWaveRunner(run: RolloutRun): RunWave {
   };
 }
 
-/** Anyone who reaches Temporal can send a signal, and a value that cannot be shown would fail every workflow task. */
+/**
+ * Validates a signaled view. Anyone with access to Temporal can send a signal, and a malformed view would fail every
+ * workflow task.
+ */
 function isViewOf(known: Loaded | null, sent: unknown): sent is Loaded {
   try {
     const view = sent as Loaded;

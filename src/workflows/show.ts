@@ -27,14 +27,17 @@ export function show(view: Loaded): void {
   setCurrentDetails(describeNext(view));
 }
 
-/** For a wave: those of this run, which has none if the namespace lacks them. The state would go out of date. */
+/**
+ * The search attributes that a wave inherits from this run, or none if the namespace lacks them. The state is omitted
+ * because it would become stale.
+ */
 export const inheritedAttributes = (): SearchAttributePair[] =>
   [ATTRIBUTES.fleet, ATTRIBUTES.rollout, ATTRIBUTES.version, ATTRIBUTES.commit].flatMap((key) => {
     const value = workflowInfo().typedSearchAttributes.get(key);
     return value === undefined ? [] : [{ key, value }];
   });
 
-/** The row of a catch-up stays `running` when its workflow ends. */
+/** Sets the state attribute to `idle` when a catch-up's workflow ends. Its database row stays `running`. */
 export function showIdle(): void {
   if (workflowInfo().typedSearchAttributes.get(ATTRIBUTES.state) === "running")
     setSearchAttributes([{ key: ATTRIBUTES.state, value: "idle" }]);

@@ -1,6 +1,6 @@
 /**
- * The jobs that belong to no open rollout. One activity waits until some of them have work. Each of those then runs as an
- * activity of its own name, so one that fails is retried and shown alone. One workflow per installation.
+ * Runs the background jobs (sweeps) that belong to no open rollout. One activity waits until a sweep has work. Each
+ * sweep then runs as its own activity, so it is retried and shown separately. One workflow per installation.
  */
 import {
   ActivityCancellationType,
@@ -22,7 +22,7 @@ const IDLE_MS = 60_000;
 const activities = proxyActivities<SweepActivities>({
   taskQueue: QUEUES.observe,
   startToCloseTimeout: "70m",
-  // Another worker continues within 30 s.
+  // If the worker dies, another one takes over within 30 s.
   heartbeatTimeout: "24s",
   cancellationType: ActivityCancellationType.TRY_CANCEL,
   retry: { backoffCoefficient: 1.5, maximumInterval: "5s" },
@@ -38,7 +38,7 @@ export async function sweeps(): Promise<void> {
     for (const name of await untilWork(waiting, () => waiting.length + running.size < SWEEP_NAMES.length)) {
       const input = { idleMs: IDLE_MS, quantumMs: QUANTUM_MS };
       const sweep = activities[name].executeWithOptions({ summary: SWEEPS[name] }, [input]);
-      // Its retries never end, so only the cancellation of this workflow rejects it.
+      // A sweep is retried forever, so its promise rejects only when this workflow is cancelled.
       running.set(
         name,
         sweep.catch(() => undefined).then(() => void running.delete(name)),
@@ -48,7 +48,10 @@ export async function sweeps(): Promise<void> {
   await continueAsNew<typeof sweeps>();
 }
 
-/** Returns those of `names` that have work, or none as soon as a running sweep has ended and must be watched too. */
+/**
+ * Waits for sweeps in `names` to have work, and returns them. Returns an empty list when a running sweep ends, so that
+ * the caller can watch that sweep too.
+ */
 async function untilWork(names: SweepName[], hasOneEnded: () => boolean): Promise<SweepName[]> {
   const scope = new CancellationScope();
   const watch = { isOver: false };

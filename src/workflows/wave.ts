@@ -1,6 +1,7 @@
 /**
- * One wave, or the rollback of all waves: offer the change in batches, wait for health and data flow, and take the analysis
- * measurements. No event concerns a single host (docs/adr/0005). The rollout's history gets the decisions.
+ * One wave, or the rollback of all waves: offer the change in batches, wait for health and data flow, and take the
+ * analysis measurements. The history has no per-host events (docs/adr/0005). Decisions are recorded in the parent
+ * rollout's history.
  */
 import { condition, continueAsNew, getExternalWorkflowHandle, setHandler, workflowInfo } from "@temporalio/workflow";
 import type { DueCheck } from "../activities/analysis/analysis-gate.ts";
@@ -53,7 +54,7 @@ export async function wave(input: WaveInput): Promise<WaveResult> {
   return continueAsNew<typeof wave>({ ...input, holds: at.holds, story: { ...story, recordedId: at.recordedId } });
 }
 
-/** One activity for each measurement. They store their results, from which the wave's gate decides. */
+/** Runs one activity per due measurement. Each stores its result for the wave's analysis gate. */
 async function measure({ fleet, n, k }: WaveInput, name: string, due: readonly DueCheck[]): Promise<void> {
   if (k === null) return;
   await Promise.all(

@@ -94,7 +94,7 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
 
     const hosts = dialog.getByRole("region", { name: "Hosts with this token" }).getByRole("listitem");
     connectUpdater("other", (await opamp.enroll("other")).token);
-    // This removes the button that opened the dialog.
+    // The first host completes the setup step, which removes the button that opened the dialog.
     await firstStep.getByText("Done").waitFor();
     connectUpdater("web-1", token);
     connectUpdater("web-2", token);
@@ -120,7 +120,7 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
     await context.close();
   });
 
-  it("revokes a token that nobody copied, also one that arrives after closing, and reports if that fails", async () => {
+  it("revokes an uncopied token, even one created after the dialog closed, and reports a failed revocation", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/tokens/enrollment`);
     const dialog = page.getByRole("dialog");
@@ -157,7 +157,7 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
     await context.close();
   });
 
-  it("offers watching first, keeps the pasted extensions, and creates no token for refused input", async () => {
+  it("defaults to watch mode, keeps the pasted extensions, and creates no token for invalid input", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/tokens/enrollment`);
     await page.getByRole("button", { name: "Add host" }).click();
@@ -202,7 +202,7 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
     await context.close();
   });
 
-  it("names invalid input, and writes the command for the chosen distribution, on a phone", async () => {
+  it("on a phone, reports invalid input and shows the command for the chosen distribution", async () => {
     await opamp.enroll("taken");
     const { page } = await borrowTab(world, { width: 400, dark: true });
     await page.goto(`${world.base()}/tokens/enrollment`);

@@ -67,7 +67,7 @@ describe.skipIf(noBrowser)(`the host pages (skipped without ${BROWSER})`, () => 
     await untilCount(/^4 /);
   });
 
-  it("lets no text of a host reverse its neighbors, and keeps Hebrew and emoji", async () => {
+  it("replaces bidirectional control characters in a host name, and keeps Hebrew and emoji", async () => {
     const { pool } = world.api.database;
     const uid = ODD_HOSTS.duplicate;
     const rename = (name: string) => pool.query("update agents set host_name = $2 where uid = $1", [uid, name]);
@@ -122,7 +122,7 @@ describe.skipIf(noBrowser)(`the host pages (skipped without ${BROWSER})`, () => 
     [`${HOSTS.edge}/configuration`, "Configuration"],
     [`${HOSTS.edgeUpdater}/attempts`, "History"],
     [`${ODD_HOSTS.replacedUpdater}/health`, "Collector"],
-  ])("leads from /agents/%s to the host's part %s, without secrets", async (path, part) => {
+  ])("opens /agents/%s at the %s section of the host page, and shows no secrets", async (path, part) => {
     await insertHostFlow(world.api.database.pool);
     await open(`/agents/${path}`);
     await stateBox(page, "edge-1", "exporters.otlphttp.endpoint").waitFor();
@@ -157,7 +157,7 @@ describe.skipIf(noBrowser)(`the host pages (skipped without ${BROWSER})`, () => 
     await shot(page, "host-first-install", true);
   });
 
-  it("finds a fleet from the frame's search, by keyboard", async () => {
+  it("finds a fleet with the global search, by keyboard", async () => {
     await open("/agents");
     await shown(page, "core-1");
     await page.keyboard.press("/");

@@ -98,7 +98,9 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     ["release", RELEASE, "184467440"],
     ["depots", "/depots", "otelcol-contrib 0.162.0 linux_arm64"],
     ["depot", "/depots/depot-2", "otelcol-contrib 0.162.0 linux_arm64"],
-  ])("%s: both themes, desktop and phone, axe", (name, path, text) => walkPage(world, name, path, text));
+  ])("the %s page is accessible in both themes, on a desktop and a phone", (name, path, text) =>
+    walkPage(world, name, path, text),
+  );
 
   it("counts archives by status, filters them, and links to the release and its depots", async () => {
     const page = await open("/artifacts", "windows_amd64");
@@ -161,7 +163,7 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await fact(page, "Drain started by", "ana").waitFor({ state: "detached" });
   });
 
-  it("adopts a depot that the server lists as unreachable, as one without a valid configuration is", async () => {
+  it("adopts a depot that is listed as unreachable, which is how a depot without a valid configuration appears", async () => {
     const page = await open("/depots/depot-3", "connection refused");
     await act(page, "Adopt", withReason("our own disks"));
     const { rows } = await world.api.database.pool.query("select object from audit where action = 'depot.adopt'");

@@ -50,7 +50,7 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
   it.each([
     ["audit", "/audit", "db on fire"],
     ["audit-none", "/audit?principal=nobody", ["nobody"]],
-  ])("%s works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
+  ])("the %s page works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
 
   it("filters by the URL, links to the object, and marks a claimed identity", async () => {
     const { page } = await borrowTab(world);

@@ -19,7 +19,7 @@ describe.skipIf(noBrowser)(`a commit's page (skipped without ${BROWSER})`, () =>
     await w?.close();
   });
 
-  it("leads from one fleet's rollback to the commit, and rolls it back everywhere", async () => {
+  it("is linked from a fleet's rollback dialog, and rolls the commit back in every fleet", async () => {
     await w.begin({ a: { policy: GATED }, b: {} });
     await w.apply(shared({ verbosity: "detailed" }));
     await w.reaches("a/1", "waiting_approval");

@@ -28,7 +28,7 @@ describe.skipIf(noBrowser)(`a host's diagnostics (skipped without ${BROWSER})`, 
   beforeAll(async () => void (world = await createPagesWorld()));
   afterAll(() => world?.close());
 
-  it("lead from a rollout to the missing variable, and show log lines as text", async () => {
+  it("link a rollout to the host's missing variable, and show log lines as plain text", async () => {
     const { pool } = world.api.database;
     const features = { [BRAND.attributes.features]: "diagnostics,logs" };
     await pool.query("update agents set attributes = attributes || $2 where uid = $1", [HOSTS.edgeUpdater, features]);

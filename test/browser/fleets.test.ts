@@ -78,7 +78,7 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     ["fleet-version", "/fleets/demo/version", ">=0.160.0 <0.170.0"],
     ["fleet-history", "/fleets/demo/history", "1 of 2 updated"],
     ["fleet-source", "/fleets/demo/source", "blueprints/base.yaml"],
-  ])("%s works in every look", async (name, path, text) => {
+  ])("the %s page works in every theme and width", async (name, path, text) => {
     await walkPage(world, name, path, text);
   });
 
@@ -160,7 +160,7 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     await placeholder(page, "demo", "nobody").waitFor();
   });
 
-  it("chooses a version with a reason, marks who, when and why, and ends the choice [G11]", async () => {
+  it("chooses a version with a reason, shows who chose it and why, and ends the choice [G11]", async () => {
     const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/fleets/demo/version`);
     await shown(page, "Allowed");
@@ -194,7 +194,7 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     ]);
   });
 
-  it("charts throughput, says that a loss began with a rollout, and offers its rollback", async () => {
+  it("charts throughput, shows that data loss began with a rollout, and offers its rollback", async () => {
     const { pool } = world.api.database;
     const { rows } = await pool.query<{ host: string }>(
       `with a as (insert into agents (uid, kind, kind_reason, credential, host_name, version, connected, healthy)

@@ -53,7 +53,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
   });
   afterAll(() => world?.close());
 
-  it.each(PAGES)("%s works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
+  it.each(PAGES)("the %s page works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
 
   it("would fail the accessibility check with an unnamed button", async () => {
     const page = await open(await tab(), "/");
@@ -233,7 +233,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
     context.on("request", (request) => (streams += Number(isStream(request))));
     await open(page, "/");
     const others: Page[] = [];
-    // With a connection each, the seventh tab would exceed the browser's limit.
+    // With one connection per tab, the seventh tab would exceed the browser's limit.
     while (others.length < 6) others.push(await open(await context.newPage(), ROLLOUT));
     expect(streams).toBe(1);
     const reconnected = context.waitForEvent("request", isStream);

@@ -35,10 +35,10 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     ["git-history", "/git/history", "First collectors"],
     ["git-objects", "/git/objects", "blueprints/base.yaml:1"],
     ["git-object", "/git/objects/Blueprint/base", "blueprints/edge.yaml:1"],
-  ])("%s fits every theme and width", async (name, path, text) => {
+  ])("the %s page works in every theme and width", async (name, path, text) => {
     await walkPage(world, name, path, text);
   });
-  it("a plan fits every theme and width", async () => {
+  it("the plan preview works in every theme and width", async () => {
     await walkPage(world, "git-plan", `/git/preview?revision=${commits.applied}`, "Updater missing");
   });
 

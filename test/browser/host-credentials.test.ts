@@ -1,4 +1,4 @@
-/** From the overview to a host that does not deliver, and revoking it. */
+/** Navigates from the overview to a host that does not deliver telemetry, and revokes its credential. */
 import { expect, it } from "vitest";
 import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
 import { SUPERVISOR_VERSION_ATTRIBUTE } from "../../src/domain/agents/host-programs.ts";

@@ -124,7 +124,7 @@ describe.skipIf(noBrowser)(`the overview (skipped without ${BROWSER})`, () => {
     expect(perFleet).toEqual([]);
   });
 
-  it("ticks off the setup steps of an empty installation", async () => {
+  it("marks the setup steps of an empty installation as they are completed", async () => {
     await sql("truncate agents, wanted, fleets, rollouts cascade");
     await sql("update gitops_state set applied_commit = null, applied_at = null");
     await announce();

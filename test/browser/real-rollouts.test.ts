@@ -1,6 +1,7 @@
 /**
- * Rollouts that an operator controls from the web UI, against the real server, workflows and hosts. The other browser tests
- * read prepared rows; the tour (`test/e2e/tour.test.ts`) has the kills, the invalid commit and the version choice.
+ * Rollouts that an operator controls from the web UI, against the real server, workflows and hosts. The other browser
+ * tests read prepared rows; the tour (`test/e2e/tour.test.ts`) covers killed processes, an invalid commit and a version
+ * choice.
  */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -89,7 +90,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     });
     await openFromList("demo #2");
     await state("Paused");
-    // The second hold would ask for an acknowledgment in an open dialog.
+    // Wait for the second hold. If it appeared while the dialog was open, the dialog would require an acknowledgment.
     await region("State").getByText("no updated host").waitFor();
     await region("Failures").getByText("Health", { exact: true }).waitFor();
     await shot(page, "real-3-paused", true);
@@ -186,7 +187,10 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
   });
 });
 
-/** Also returns to the last known good version, which unblocks the fleet. */
+/**
+ * Adds the filter and makes the fleet follow `staging`. It also restores the last known good version, which unblocks
+ * the fleet.
+ */
 async function addFilterBehindStaging(work: string): Promise<void> {
   await setVersion(work, "0.161.0");
   const config = (path: string[], value: unknown): Promise<void> =>
@@ -199,7 +203,7 @@ async function addFilterBehindStaging(work: string): Promise<void> {
     { name: "noisy", selector: group("noisy"), upTo: 1, approval: "required", bake: "1h" },
   ];
   await editYaml(join(work, "policies/demo.yaml"), ["spec", "waves"], waves);
-  // A long wait keeps an overloaded machine from turning a verdict into no evidence.
+  // With a short wait, the data flow gate could end with no evidence on an overloaded machine.
   await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow", "maxWait"], "3m");
   await editYaml(join(work, "policies/demo.yaml"), ["spec", "targetTimeout"], "10m");
   const spec = { selector: group("staging"), priority: 1, blueprint: "base", version: { target: "0.161.0" } };
@@ -215,7 +219,7 @@ async function addFilterBehindStaging(work: string): Promise<void> {
 
 const commit = (message: string, edit: (work: string) => Promise<void>) => stage.repository.commit(message, edit);
 const region = (name: string): Locator => page.getByRole("main").getByRole("region", { name, exact: true });
-/** Only the badge counts: the progress legend has some of the same labels. */
+/** Waits for the state badge. It ignores the progress legend, which has some of the same labels. */
 const state = (label: string): Promise<void> =>
   region("State").locator("> :first-child").getByText(label, { exact: true }).waitFor({ timeout: ROLLOUT_MS });
 

@@ -134,7 +134,7 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     expect(complaints).toEqual([]);
   });
 
-  it("approves by keyboard, but not past a host that became unhealthy while the dialog was open", async () => {
+  it("approves by keyboard, but requires an acknowledgment if a host became unhealthy while the dialog was open", async () => {
     const { page, complaints } = await open(...WAITING);
     await button(page, "Approve").focus();
     await page.keyboard.press("Enter");
@@ -177,7 +177,7 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     await placeholder(page, "edge-us").waitFor();
   });
 
-  it("shows a missing answer, a refusal and another user's pause, and sends again with the same key", async () => {
+  it("shows an unanswered control, a refusal and another user's pause, and retries with the same idempotency key", async () => {
     const { page } = await open(...PAUSED);
     const answers = [
       failure("control_unanswered", { control: "resume" }),

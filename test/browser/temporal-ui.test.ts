@@ -42,7 +42,7 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     const { workflowId, runId } = await world.client.workflow.getHandle(`rollout/${world.fleet}/1`).describe();
     await page.goto(`${uiUrl}/namespaces/${namespace}/workflows/${encodeURIComponent(workflowId)}/${runId}/${tab}`);
   };
-  /** The current details: Markdown in the last of the three frames, after summary and static details. */
+  /** Reads the workflow's current details. They are in the third iframe, after the summary and the static details. */
   const details = async (): Promise<string> => {
     await open("user-metadata");
     const frame = page.frameLocator("iframe >> nth=2");
@@ -75,7 +75,7 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     await world.state(1, "waiting_approval");
     await world.control("approve", { wave: "rest", reason: "canary is quiet" });
     await world.state(1, "succeeded");
-    // The row ends a moment before the workflow updates its details.
+    // The database row reaches its final state shortly before the workflow updates its details.
     await world.client.workflow.result(`rollout/${world.fleet}/1`);
     const text = await details();
     for (const said of [

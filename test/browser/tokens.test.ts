@@ -41,7 +41,7 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     ["tokens-enrollment", "/tokens/enrollment", "site=fra, tier=front"],
     ["tokens-sessions", "/tokens/sessions", "(this session)"],
     ["tokens-certificates", "/tokens/certificates", "its host was stolen"],
-  ])("%s is accessible in both themes, on a desktop and a phone", (name, path, text) =>
+  ])("the %s page is accessible in both themes, on a desktop and a phone", (name, path, text) =>
     walkPage(world, name, path, text),
   );
 
@@ -82,7 +82,7 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     expect((await me(secret)).statusCode).toBe(401);
   });
 
-  it("rotates an enrollment token, and puts the new one into a host's files until it is saved", async () => {
+  it("rotates an enrollment token, and shows the new one in the host file snippets until it is saved", async () => {
     const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens/enrollment`);
     await shown(page, "site=fra");

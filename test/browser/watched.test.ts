@@ -1,4 +1,4 @@
-/** Watched collectors: from the overview to the report, a group's hosts and one host. */
+/** The pages for watched collectors: the overview, the report, a group's host list and a single host. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
 import { watchedRoutes } from "../../src/api/routes/agent/watched.ts";

@@ -1,4 +1,7 @@
-/** What a release stored opens intact: each store alone, so that nothing else can repair it first. */
+/**
+ * Data stored by each release must open intact. Each store is tested alone, so that no other program can repair it
+ * first.
+ */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -126,7 +129,7 @@ describe.each(recordedReleases())("data of %s", (release) => {
 
     await run("myriarch-updater", ["recover", ...config], await hostEnvironment(folder.path));
     expect(basename(await readlink(join(host, "install", "current")))).toBe("0.161.0");
-    // A journal that cannot be read is quarantined and guessed from the disk, which may end the same way.
+    // An unreadable journal is quarantined, and recovery from the disk alone could give the same result. Rule that out.
     expect(await quarantinedOn(folder.path, name)).toEqual([]);
     expect(existsSync(journal)).toBe(false);
     expect(await readJson(join(host, "updater", "attempt.json"))).toMatchObject({ version, healthy: true });

@@ -44,12 +44,12 @@ test("release 0.2.0 grants only global roles, and keeps the limit of a token tha
   expect(answers.slice(2, 4)).toMatchObject([{ body: { role: "viewer" } }, { body: { role: "viewer" } }]);
   expect(admitted).toEqual([any.id]);
   expect((await listEnrollmentTokens(api.database.pool)).at(-1)).toMatchObject({ name: "web-2", fleets: ["web"] });
-  // Each release verifies the other's entries, and the released one's get their fleet.
+  // Both versions verify each other's audit entries, and the entries that 0.2.0 wrote are attributed to their fleet.
   expect([answers.at(-1)?.body, await verifyAudit(api.database.pool)]).toMatchObject([{ ok: true }, { ok: true }]);
   expect(await listAudit(api.database.pool, { visible: ["web"], limit: 9 })).toMatchObject([{ code: "forbidden" }]);
 });
 
-test("the audit entries and notifications of release 0.3.0 get their fleets", async () => {
+test("migration attributes the audit entries and notifications of release 0.3.0 to their fleets", async () => {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-rights-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const postgres = await restoreDatabase("0.3.0", folder);

@@ -19,7 +19,7 @@ describe.each(recordedReleases())("programs written against %s", (release) => {
   const recordedNames = readJsonFixture(release, "names.json") as Names;
   const recordedSchemas = readJsonFixture(release, "schemas.json.gz") as Schemas;
 
-  test.each(AREAS)("find every name: %s", (area) => {
+  test.each(AREAS)("still find every released name in %s", (area) => {
     expect(recordedNames[area]).not.toEqual([]);
     expect(recordedNames[area].filter((name) => !names[area].includes(name))).toEqual([]);
   });
@@ -47,9 +47,12 @@ describe.each(recordedReleases())("programs written against %s", (release) => {
     afterAll(() => folder.remove());
 
     const { offline } = readJsonFixture(release, "answers.json.gz") as Answers;
-    test.each(offline.map((answer) => [answer.command, answer] as const))("%s", async (command, recorded) => {
-      const { actual, expected } = comparable(recorded, await answerTo(command, release, folder.path));
-      expect(actual).toEqual(expected);
-    });
+    test.each(offline.map((answer) => [answer.command, answer] as const))(
+      "the command %s",
+      async (command, recorded) => {
+        const { actual, expected } = comparable(recorded, await answerTo(command, release, folder.path));
+        expect(actual).toEqual(expected);
+      },
+    );
   });
 });

@@ -87,7 +87,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   }
 
   test("finds the freeze, the stops and the holds as they were", async () => {
-    // Until their canaries have reconnected, some also have the hold no_evidence.
+    // Until their canaries have reconnected, some rollouts also have the hold no_evidence.
     await untilEqual(laterRollouts, RECORDED);
     expect(await it.get("/freezes")).toMatchObject({ items: [{ fleets: ["frozen"], reason: "recorded" }] });
     for (const rollout of ["rolled-back/2", "aborted/2"])
@@ -97,10 +97,13 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   });
 
   const answers = readJsonFixture(release, "standalone-answers.json.gz") as Answer[];
-  test.each(answers.map((answer) => [answer.command, answer] as const))("answers %s", async (command, recorded) => {
-    const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path, it.env));
-    expect(actual).toEqual(expected);
-  });
+  test.each(answers.map((answer) => [answer.command, answer] as const))(
+    "keeps the exit code and JSON fields of %s",
+    async (command, recorded) => {
+      const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path, it.env));
+      expect(actual).toEqual(expected);
+    },
+  );
 
   if (isFormat3(release)) {
     test("limits the stored API tokens to their fleet roles", async () => {
@@ -145,7 +148,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     });
   }
 
-  test("changes no blocked host during a whole rollout to the host that got a first install", async () => {
+  test("rolls out to the host that got a first install, and meanwhile changes no host of a held or frozen fleet", async () => {
     await commit("steady", { version: { target: "0.162.0" } });
     await untilStates(it, { "steady/2": "succeeded" });
 
@@ -190,7 +193,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   test.concurrent.each([
     ["earlier_stop", "resume", "aborted/3"],
     ["analysis", "retry", "analysis/2"],
-  ])("lifts %s with %s", (_, command, rollout) => finish(command, rollout));
+  ])("lifts the hold %s with the control %s", (_, command, rollout) => finish(command, rollout));
 
   if (isFormat3(release))
     test.concurrent("updates the pod's volume without waiting for the host that left, and then forgets that host", async () => {

@@ -104,7 +104,7 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
     ["demo/2", "rolling_out"],
     ["paused/2", "paused"],
     ["blocked/2", "stopped"],
-  ])("traces the stored commit of %s, which is %s", async (rollout, state) => {
+  ])("the status of the commit behind %s lists that rollout as %s", async (rollout, state) => {
     const { commit } = await it.get<{ commit: string }>(`/rollouts/${rollout}`);
     // The commit is known once the first Git sync has read the history.
     await expect
@@ -141,10 +141,13 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
     });
 
   const { online } = readJsonFixture(release, "answers.json.gz") as Answers;
-  test.each(online.map((answer) => [answer.command, answer] as const))("answers %s", async (command, recorded) => {
-    const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path));
-    expect(actual).toEqual(expected);
-  });
+  test.each(online.map((answer) => [answer.command, answer] as const))(
+    "keeps the exit code and JSON fields of %s",
+    async (command, recorded) => {
+      const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path));
+      expect(actual).toEqual(expected);
+    },
+  );
 
   test.concurrent("finishes the paused rollout after a signal", async () => {
     await it.temporal.workflow.getHandle("rollout/paused/2").signal("resume", { by: "a script" });

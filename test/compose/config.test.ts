@@ -1,4 +1,4 @@
-/** Docker Compose itself reads the compose file. That needs no engine. */
+/** Validates the compose file with the real Docker Compose, which needs no container engine for this. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ function config(variables: Record<string, string>) {
 test("Compose accepts the file without a warning, and reads it as our stand-in does", () => {
   const { status, stdout, stderr } = config(REQUIRED);
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
-  // Compose prints a file that it could read again, so `$` stays doubled.
+  // Compose prints a valid compose file, so `$` is still escaped as `$$`.
   const theirs = JSON.parse(stdout.replaceAll("$$", "$")) as { services: Record<string, unknown> };
   const ours = parseCompose(readFileSync(join(CLONE, "docker-compose.yml"), "utf8"), REQUIRED);
   expect(Object.keys(theirs.services).toSorted()).toEqual(Object.keys(ours.services).toSorted());

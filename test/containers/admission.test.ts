@@ -25,7 +25,7 @@ afterAll(() => cluster?.stop());
 
 const install = (release: string, flags = ""): Promise<string> => sh(`${installCommand(release)} ${flags}`, { cwd });
 type Rendered = { kind: string; data: Record<string, string>; spec: { selector: object; template: Pod } };
-/** The objects by kind, for a cluster that the flags describe. */
+/** Runs `helm template` with these flags, and returns the objects by kind. */
 async function rendered(release: string, flags = ""): Promise<Record<string, Rendered>> {
   const text = await sh(`${installCommand(release).replace("upgrade --install", "template")} ${flags}`, { cwd });
   const objects = parseAllDocuments(text).map((document) => document.toJS() as Rendered);
@@ -66,18 +66,21 @@ describe("the chart", () => {
     );
   });
 
-  test.each(["deployment", "statefulset"])("a %s passes restricted, and its budget covers its pods", async (mode) => {
-    await install(mode, `--set mode=${mode}`);
-    const pods = await admitted("otel", mode, 3);
-    expect(pods.flatMap(blockedMounts)).toEqual([]);
-    expect(pods[0]?.spec).toMatchObject({ automountServiceAccountToken: false });
-    expect(await get(`service/${mode}`)).toMatchObject({ spec: { ports: [{ port: 4317 }, { port: 4318 }] } });
-    await expect.poll(() => get(`pdb/${mode}`)).toMatchObject({ status: { expectedPods: 3, desiredHealthy: 2 } });
-    expect(parseUpdaterConfig((await filesOf(mode))["updater.yaml"] ?? "", "updater.yaml")).toMatchObject({
-      ok: true,
-      warnings: [],
-    });
-  });
+  test.each(["deployment", "statefulset"])(
+    "a %s meets the restricted Pod Security level, and its disruption budget covers its pods",
+    async (mode) => {
+      await install(mode, `--set mode=${mode}`);
+      const pods = await admitted("otel", mode, 3);
+      expect(pods.flatMap(blockedMounts)).toEqual([]);
+      expect(pods[0]?.spec).toMatchObject({ automountServiceAccountToken: false });
+      expect(await get(`service/${mode}`)).toMatchObject({ spec: { ports: [{ port: 4317 }, { port: 4318 }] } });
+      await expect.poll(() => get(`pdb/${mode}`)).toMatchObject({ status: { expectedPods: 3, desiredHealthy: 2 } });
+      expect(parseUpdaterConfig((await filesOf(mode))["updater.yaml"] ?? "", "updater.yaml")).toMatchObject({
+        ok: true,
+        warnings: [],
+      });
+    },
+  );
 
   test("a DaemonSet needs a privileged namespace, and two namespaces can use one release name", async () => {
     await install("agent");
@@ -113,7 +116,7 @@ describe("the chart", () => {
     expect(await get("deployment/scaled")).toMatchObject({ spec: { replicas: 2 } });
   });
 
-  test("a changed fallback replaces no pod, and a changed server does", async () => {
+  test("a changed fallback configuration replaces no pod, but a changed server URL does", async () => {
     const generationWith = async (signal: string, flags = ""): Promise<number> => {
       const text = `# {{ not a template }}\nservice:\n  pipelines:\n    ${signal}: {}\n`;
       await writeFiles(cwd, { "fallback.yaml": text });
@@ -167,7 +170,7 @@ describe("the chart", () => {
     });
   });
 
-  test("a DaemonSet keeps its released folders, and gets a volume to run versions from", async () => {
+  test("a DaemonSet keeps the host paths of earlier releases, and gets a volume to run versions from", async () => {
     const { volumes, containers } = await podOf("agent");
     expect(volumes.flatMap(({ hostPath }) => hostPath?.path ?? [])).toEqual(
       expect.arrayContaining(
@@ -253,12 +256,12 @@ describe("the chart", () => {
     ["readinessProbe.periodSeconds=10", "drainSeconds:"],
     ["mode=daemonset,autoscaling.enabled=true", "autoscaling:"],
     ["mode=daemonset,rollout.rollingUpdate.maxSurge=1", "maxSurge:"],
-  ])("refuses %s", async (values, cause) => {
+  ])("refuses the values %s", async (values, cause) => {
     await expect(install("bad", `--set '${values}'`)).rejects.toThrow(cause);
   });
 });
 
-test("the server's manifests pass restricted, and leave room for the service account's mount", async () => {
+test("the server's manifests meet the restricted Pod Security level, and do not block the service account mount", async () => {
   await writeFiles(cwd, {
     "kustomization.yaml":
       "namespace: myriarch\nresources: [deploy/kubernetes/base]\ncomponents: [deploy/kubernetes/uploads]\n",

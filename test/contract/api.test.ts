@@ -15,7 +15,10 @@ import { startReplicas, type Replicas } from "../support/processes/replicas.ts";
 import { findSchemathesis, runSchemathesis } from "../support/python/schemathesis.ts";
 
 const SEED = 20_261_130;
-/** Only ends a hang. With `--max-time`, a busy machine would skip cases and an idle one would fuzz until the time is up. */
+/**
+ * This timeout only guards against a hang. With `--max-time`, a busy machine would skip cases and an idle one would
+ * fuzz until the limit.
+ */
 const RUN_MS = 900_000;
 const CHECKS = [
   "not_a_server_error",
@@ -29,13 +32,13 @@ const LIMITS = [
   ["--request-timeout", "90", "--seed", String(SEED)],
   ["--continue-on-failure", "--generation-database", "none", "--warnings", "off", "--no-color"],
 ].flat();
-/** A stream has no end, and is tested by itself. */
+/** Excluded because the event stream never ends. It has its own tests. */
 const STREAM = "/api/v1/events";
-/** Answers with 502 where the depot does not answer, and none runs here. */
+/** Excluded because it returns 502 if the depot is unreachable, and no depot runs here. */
 const DEPOT = "/api/v1/depots/{nodeId}/status";
 /**
- * Left out among the calls that change something: controls and uploads wait for a worker, or say with 503 that there is
- * none; a depot that the client makes up would send the server to an address that it made up.
+ * Write routes that are not fuzzed. Controls and uploads wait for a worker, or return 503 without one. A generated
+ * depot would make the server connect to a random address.
  */
 const NOT_CHANGED = [
   "/api/v1/rollouts/{fleet}/{n}/{control}",
@@ -88,7 +91,7 @@ describe.skipIf(tool.path === undefined)("the API conforms to its OpenAPI docume
   async function fuzz(name: string, parameters: string, filters: readonly string[]): Promise<void> {
     const url = `http://127.0.0.1:${replicas.all[0].port}`;
     const [config, described] = [join(folder, `${name}.toml`), join(folder, `${name}.json`)];
-    // in a file: whoever lists processes sees their arguments
+    // The token goes into a file, because arguments are visible in the process list.
     await writeFile(config, `headers = { Authorization = "Bearer ${token}" }\n${parameters}`, { mode: 0o600 });
     await writeFile(described, await describedFor(url));
     const args = [
@@ -120,7 +123,10 @@ describe.skipIf(tool.path === undefined)("the API conforms to its OpenAPI docume
   );
 });
 
-/** The description as the client can read it: of tuples it makes a schema that it then refuses. */
+/**
+ * Fetches the OpenAPI document and rewrites tuples as plain arrays. Schemathesis converts `prefixItems` to a schema
+ * that it then rejects.
+ */
 async function describedFor(url: string): Promise<string> {
   const answer = await fetch(`${url}/api/v1/openapi.json`);
   return JSON.stringify(await answer.json(), (_key, value: unknown) => {
@@ -130,5 +136,5 @@ async function describedFor(url: string): Promise<string> {
   });
 }
 
-/** How many calls were made: the last lines. */
+/** The last lines of the Schemathesis output, which report the number of requests. */
 const summaryOf = (text: string): string => text.split("\n").slice(-14).join("\n");

@@ -1,4 +1,7 @@
-/** The manifests of deploy/kubernetes against the schemas of Kubernetes, which the validator carries; no cluster is asked. */
+/**
+ * Validates the manifests in deploy/kubernetes against the Kubernetes schemas bundled with the validator. It needs no
+ * cluster.
+ */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -14,7 +17,7 @@ import { findPythonTool } from "../support/python/python-tool.ts";
 const run = promisify(execFile);
 const folder = fileURLToPath(new URL("../../deploy/kubernetes/", import.meta.url));
 const example = `${folder}example`;
-/** The page names them. */
+/** The Kubernetes versions that deploy/kubernetes/README.md names. */
 const VERSIONS = ["1.29", "1.37"] as const;
 
 const tool = await findPythonTool("kubernetes-validate", "MYRIARCH_KUBERNETES_VALIDATE");
@@ -30,7 +33,7 @@ describe.skipIf(tool.path === undefined)("every resource matches the schema", ()
   let place: string;
   beforeAll(async () => void (place = await mkdtemp(join(tmpdir(), "myriarch-kubernetes-"))));
   afterAll(() => rm(place, { recursive: true, force: true }));
-  /** Fails when one does not. */
+  /** Rejects if a resource does not match its schema. */
   const validate = async (resources: readonly object[], version: string): Promise<string> => {
     const file = join(place, "all.yaml");
     await writeFile(file, resources.map((it) => JSON.stringify(it)).join("\n---\n"));
@@ -38,7 +41,7 @@ describe.skipIf(tool.path === undefined)("every resource matches the schema", ()
     return stdout + stderr;
   };
 
-  test.each(VERSIONS)("of %s, with uploads and without", async (version) => {
+  test.each(VERSIONS)("of Kubernetes %s, with and without the uploads component", async (version) => {
     for (const components of [[], [`${folder}uploads`]]) {
       // The validator has no schemas for custom resources; scripts/kubernetes.test.ts checks these two.
       const resources = renderManifests(example, components).filter(
@@ -48,11 +51,11 @@ describe.skipIf(tool.path === undefined)("every resource matches the schema", ()
     }
   });
 
-  test("the page names these versions", () => {
+  test("of the Kubernetes versions that the README names", () => {
     expect(readFileSync(`${folder}README.md`, "utf8")).toContain(`schemas of Kubernetes ${VERSIONS.join(" and ")}`);
   });
 
-  test("and an invalid resource is detected", async () => {
+  test("and the validator rejects a resource with an unknown field", async () => {
     const [first = {}] = renderManifests(example);
     await expect(validate([{ ...first, spce: {} }], VERSIONS[0])).rejects.toMatchObject({
       stdout: expect.stringContaining("spce"),
@@ -69,7 +72,7 @@ test.skipIf(rendered === undefined)("kustomize builds the same resources as our 
   );
 });
 
-/** Of all depths, in one order: the order of keys says nothing. */
+/** All keys at any depth, sorted. As a `JSON.stringify` replacer, this makes the output independent of key order. */
 function keys(value: unknown, found = new Set<string>()): string[] {
   if (typeof value === "object" && value !== null)
     for (const [key, inner] of Object.entries(value)) keys(inner, found.add(key));

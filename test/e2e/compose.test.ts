@@ -12,7 +12,7 @@ const INSTALL = "docs/install.md";
 const REPLICAS = ["myriarchd-1", "myriarchd-2"] as const;
 const HOSTS = 6;
 const PATIENTLY = { timeout: PATIENCE_MS, interval: 500 };
-/** Exit code of myrctl. */
+/** The exit code of myrctl when a control gets no answer. */
 const NO_ANSWER = 3;
 const options = { skip: !hasLinuxTools("nginx", "curl", "openssl", "bash"), timeout: 2 * PATIENCE_MS };
 
@@ -38,7 +38,7 @@ describe("the compose file (skipped without Linux, nginx, curl and openssl)", op
     return Number(/^myriarch_opamp_connections (\d+)$/m.exec(metrics)?.[1]);
   }
 
-  it("is installed by its page: every health check passes, and three depots are registered", async () => {
+  it("installs with the commands of the docs: every health check passes, and three depots are registered", async () => {
     await follow(INSTALL, "Create the secrets");
     const started = await follow(INSTALL, "Configure and start");
     expect(started).toContain('"ready":true');
@@ -87,7 +87,7 @@ describe("the compose file (skipped without Linux, nginx, curl and openssl)", op
     expect(await sh(FLEET_STEPS.changeVersion)).toContain(`linux/2 waiting_approval: 1 of ${HOSTS} hosts`);
     await machine.engine.kill(REPLICAS[0]);
     await expect.poll(() => connectionsOf(REPLICAS[1]), PATIENTLY).toBe(2 * HOSTS);
-    // Temporal may offer the workflow to the dead worker first; until it gives that up, a control has no answer
+    // Temporal may first send the workflow task to the dead worker. Controls get no answer until that times out.
     const approve = async () => (await ctl("approve linux/2 --wave others --idempotency-key once")).code;
     await expect.poll(approve, PATIENTLY).not.toBe(NO_ANSWER);
     expect(await sh("npx myrctl rollouts watch linux/2")).toContain("linux/2 succeeded");

@@ -51,7 +51,10 @@ const told = (name: string) => {
   const { agentDescription } = container.host.opamp.stateOf(true);
   return agentDescription && textAttribute(agentDescription.nonIdentifyingAttributes, name);
 };
-/** The container runs a version: link, bytes, and what the collector itself reports. */
+/**
+ * Asserts that the container runs this version, according to the `current` link, the binary and the collector's own
+ * report.
+ */
 const runs = async (version: string): Promise<void> => {
   const { host } = container;
   expect([host.active, host.binaryVersion, host.journalExists]).toEqual([
@@ -61,7 +64,7 @@ const runs = async (version: string): Promise<void> => {
   ]);
   await host.opamp.until(`collector ${version}`, () => host.reportedVersion === version);
 };
-/** Starts the container; answers once the updater has told the server who it is. */
+/** Starts the container, and resolves when the updater has sent its agent description. */
 const start = async (options: StartOptions = {}): Promise<void> => {
   const { opamp } = container.host;
   const before = opamp.messages.length;
@@ -76,22 +79,22 @@ const restart = async (): Promise<void> => {
   await start();
 };
 
-describe.skipIf(namespaceFlags === undefined)("the seed", () => {
-  it("an empty volume takes the image's collector; marker, attributes and the container's log say so [U16]", async () => {
+describe.skipIf(namespaceFlags === undefined)("seeding from the image", () => {
+  it("seeds an empty volume with the image's collector, and reports that in the marker, attributes and log [U16]", async () => {
     await start();
     await runs("0.161.0");
     expect(container.host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "", archiveSha256: "" });
     expect([told(attributes.installMethod), told(attributes.imageCollectorVersion)]).toEqual(["container", "0.161.0"]);
-    expect(container.host.attempt).toBeUndefined(); // a seed is no attempt of the server's
+    expect(container.host.attempt).toBeUndefined(); // seeding does not count as an attempt
     expect(container.stderr).toContain('"version":"0.161.0"');
-    // what the supervisor says is in the container's log, and in its file for later
+    // The supervisor's output goes to both the container's log and its own log file.
     const said = '"msg":"collector described"';
     expect(container.stdout).toContain(said);
     expect(readFileSync(join(container.host.stateDir, "supervisor.log"), "utf8")).toContain(said);
   });
 
   // `image-seed.test.ts` has the table of every precedence and version.
-  it("a newer image replaces what is active; what the server installs outlasts a restart, unless imagePrecedence is always [U90]", async () => {
+  it("a newer image replaces the active version, and a version from the server survives a restart unless imagePrecedence is always [U90]", async () => {
     await container.image("0.160.0");
     await start();
     await stop();
@@ -100,7 +103,7 @@ describe.skipIf(namespaceFlags === undefined)("the seed", () => {
     await runs("0.161.0");
     expect(container.host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "0.160.0" });
 
-    container.host.offer(older); // the one step back is allowed from a seed
+    container.host.offer(older); // a seeded version may return to the previous one
     await container.host.attemptEnds("succeeded", "0.160.0");
     await restart();
     await runs("0.160.0");
@@ -136,11 +139,11 @@ describe.skipIf(namespaceFlags === undefined)("the seed", () => {
   });
 });
 
-/** One point before the activation and one after it; `seed.test.ts` dies at every effect. */
+/** One kill point before the activation and one after it. `seed.test.ts` covers every kill point. */
 const MOMENTS = ["after stop#1", "after start#1"];
 
-describe.skipIf(namespaceFlags === undefined)("killed with its whole namespace while it seeds", () => {
-  it.each(MOMENTS)("%s: the next start runs the seed, healthy", async (label) => {
+describe.skipIf(namespaceFlags === undefined)("a container that is killed while it seeds the volume", () => {
+  it.each(MOMENTS)("runs the image's version on the next start (kill point: %s)", async (label) => {
     await start();
     await stop();
     await container.image("0.162.0");
@@ -154,19 +157,19 @@ describe.skipIf(namespaceFlags === undefined)("killed with its whole namespace w
   });
 });
 
-describe.skipIf(namespaceFlags === undefined)("process 1", () => {
+describe.skipIf(namespaceFlags === undefined)("the updater as PID 1", () => {
   it("reaps orphaned processes, leaving no zombies", async () => {
     await start();
     await runs("0.161.0");
     container.exec("for i in $(seq 20); do (true &) ; done; sh -c 'sh -c \"true & true\" &'; true");
     const [supervisor] = (await container.host.processes()).supervisors;
-    process.kill(supervisor?.pid ?? 0, "SIGKILL"); // its collector is an orphan then, and is ended by us
+    process.kill(supervisor?.pid ?? 0, "SIGKILL"); // orphans its collector, which the updater stops
     await container.says('"program":'); // the warning that names the leftover process
     await container.host.untilProcesses({ supervisors: 1, collectors: 1 });
     expect(container.zombies).toBe(0);
   });
 
-  it("SIGTERM ends supervisor and collector first, then all with code 0; SIGHUP and a second SIGTERM change nothing", async () => {
+  it("on SIGTERM stops the supervisor and collector and exits with 0, and ignores SIGHUP and a second SIGTERM", async () => {
     await start();
     await runs("0.161.0");
     await container.host.untilProcesses({ supervisors: 1, collectors: 1 });
@@ -176,19 +179,19 @@ describe.skipIf(namespaceFlags === undefined)("process 1", () => {
     await container.says('"msg":"stopping"');
     container.signal("SIGTERM");
     expect(await container.ended()).toEqual({ code: 0, signal: null });
-    expect(container.stderr).not.toMatch(/"level":40,.*"pid":/); // a process that had to be killed is warned of
+    expect(container.stderr).not.toMatch(/"level":40,.*"pid":/); // killing a process would log a warning
     expect(await container.host.processes()).toEqual({ supervisors: [], collectors: [] });
   });
 
   it.skipIf(process.getuid?.() !== 0)("runs on a read-only root and as another account", async () => {
     container.giveTo(65_534);
-    container.host.programs = FROM_SOURCE; // the executables are in a folder that is closed to that account
-    // only the volume can be written to, apart from /tmp of its own (and /proc, which is the namespace's)
+    container.host.programs = FROM_SOURCE; // that user cannot read the folder of the executables
+    // Only the volume, a private /tmp and the namespace's /proc are writable.
     const { root } = container.host;
     const mounts = [
       "mount -n --make-rprivate /",
       `mkdir -p /run/myriarch-volume && mount -n --bind ${root} /run/myriarch-volume`,
-      // a clone that lies below /tmp would be gone with it
+      // Keep the clone reachable: if it is below /tmp, the new tmpfs would hide it.
       `mkdir -p /run/myriarch-code && mount -n --bind ${CLONE} /run/myriarch-code`,
       "mount -n -o remount,bind,ro /run/myriarch-code",
       "mount -n -o remount,bind,ro /",

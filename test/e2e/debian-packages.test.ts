@@ -26,13 +26,13 @@ import { cachedExecutable } from "../support/processes/executable.ts";
 import { startOne } from "../support/setup/services.ts";
 
 const canBuild = MACHINE !== undefined && hasLinuxTools("dpkg-deb", "bash");
-/** Whether the services' accounts can reach what lies below this folder. */
+/** Whether the service users can traverse this folder and all its parents. */
 const isPassable = (path: string): boolean =>
   (statSync(path).mode & 0o001) !== 0 && (path === dirname(path) || isPassable(dirname(path)));
 const canInstall =
   process.getuid?.() === 0 && isPassable(tmpdir()) && hasLinuxTools("systemd-sysusers", "systemd-analyze", "openssl");
 const SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin";
-/** The page's commands work on a folder instead of `/`; no service manager runs there. */
+/** Shell functions that redirect the commands of the docs from `/` to a test folder, where no service manager runs. */
 const FUNCTIONS = `
 dpkg() { command dpkg --root="$PREFIX" --log="$HOME/dpkg.log" --force-script-chrootless --force-depends,unsafe-io "$@"; }
 apt-get() { dpkg "--$1" "$2"; }
@@ -53,7 +53,7 @@ async function sh(script: string, more: NodeJS.ProcessEnv = {}): Promise<string>
 }
 const follow = (heading: string, env?: NodeJS.ProcessEnv) => sh(rooted(stepOf("docs/install.md", heading)), env);
 
-/** What the operator changes in a configuration file. */
+/** Sets the replacements that the fake `editor` applies to the next configuration file. */
 async function willEdit(changes: Record<string, string>): Promise<void> {
   const all = { "/var/lib/myriarch": at("var/lib/myriarch"), "/etc/myriarch": at("etc/myriarch"), ...changes };
   await writeFile(
@@ -98,7 +98,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
     ["updater", []],
     ["server", ["depot.yaml", "server.yaml"]],
   ] as const)(
-    "%s: root alone may change its files, the configuration is marked, nothing is for development",
+    "the %s package is writable only by root, declares its conffiles, and has no development files",
     (part, files) => {
       expect(dpkgDeb("--field", debs[part])).toMatch(new RegExp(`^Package: myriarch-${part}\nVersion: \\d`));
       expect(dpkgDeb("--info", debs[part], "conffiles")).toBe(files.map((name) => `/etc/myriarch/${name}\n`).join(""));
@@ -125,10 +125,10 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
       beforeAll(async () => {
         await openSigningAuthority(folder);
         await sh('umask 022; mkdir -p "$PREFIX"/var/lib/dpkg/{info,updates}; touch "$PREFIX/var/lib/dpkg/status"');
-        await chmod(folder, 0o711); // the services' accounts pass through
+        await chmod(folder, 0o711); // the service users must be able to traverse it
       });
 
-      it("the server runs under its account: API, pages, worker, first token, myrctl", async () => {
+      it("the server runs under its own account, and its API, web UI, worker, first token and myrctl work", async () => {
         const services = await startOne();
         onTestFinished(() => services.stop());
         const address = `${host}:${await lowPort()}`;
@@ -151,7 +151,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         expect(await server.stop()).toEqual({ code: 0, signal: null });
       });
 
-      it("a depot runs under another account, to which the server's secrets are closed", async () => {
+      it("a depot runs under another account, which cannot read the server's secrets", async () => {
         await willEdit({
           "127.0.0.1:7701": `${host}:${await lowPort()}`,
           "127.0.0.1:7702": `${host}:${await lowPort()}`,
@@ -164,7 +164,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         expect(secrets.gid).not.toBe(statSync(at("var/lib/myriarch-depot")).gid);
       });
 
-      it("a host is enrolled by the script, and installing again keeps its configuration and its own root", async () => {
+      it("a host is enrolled by the script, and a reinstall keeps its configuration and custom trusted root", async () => {
         const snippet = enrollmentSnippet({ publicUrl: "https://ours.example.com", transport: "websocket" });
         await writeFile(join(folder, "enroll.sh"), snippetScript(withToken(snippet, "token-of-this-host")));
         const [root, lastPackaged] = [at("etc/myriarch/trusted_root.json"), at("etc/myriarch/.packaged_root.json")];

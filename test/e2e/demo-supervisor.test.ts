@@ -25,7 +25,7 @@ let server: RecordingServer;
 const children: ChildProcess[] = [];
 const orphans: number[] = [];
 
-/** Answers every message, and remembers them all. */
+/** An OpAMP server that answers and records every message. */
 class RecordingServer {
   readonly messages: AgentToServer[] = [];
   readonly closes: number[] = [];
@@ -62,7 +62,7 @@ class RecordingServer {
     this.send({ remoteConfig: { config: new Map(files), configHash: Buffer.from(hash) } });
   }
 
-  /** The first message from `since` on that the test accepts; waits for it, bounded. */
+  /** Waits for the first message at index `since` or later that matches `accepts`. */
   message(accepts: (message: AgentToServer) => boolean, since = 0): Promise<AgentToServer> {
     return eventually(`a message for ${String(accepts)}`, () => this.messages.slice(since).find(accepts));
   }
@@ -93,7 +93,7 @@ beforeEach(async () => {
   await writeDemoBinary(join(folder, "versions", "0.161.0", "otelcol-contrib"), "0.161.0");
   await symlink("versions/0.161.0", join(folder, "current"));
   await writeFile(join(folder, "base.yaml"), stringify(collectorConfig()));
-  await configure("1h"); // whatever is reported under this timeout did not wait for it
+  await configure("1h"); // so long that no report can be caused by the apply timeout
 });
 
 async function configure(applyTimeout: string): Promise<void> {
@@ -157,7 +157,7 @@ async function collectorPid(): Promise<number> {
 }
 
 describe("the stand-in supervisor", () => {
-  it("reports the version and health of the collector that it started, and its description once; stops cleanly on SIGINT [U6]", async () => {
+  it("reports its collector's description, version and health, and stops cleanly on SIGINT [U6]", async () => {
     const child = start();
     const first = await server.message(() => true);
     expect(first.sequenceNum).toBe(0n);
@@ -185,7 +185,7 @@ describe("the stand-in supervisor", () => {
     expect(server.messages.some((message) => message.health?.lastError === "Supervisor is shutdown")).toBe(true);
   });
 
-  it("dies alone on SIGTERM: the collector lives on and keeps the next one from starting", async () => {
+  it("leaves its collector running on SIGTERM, which keeps the next collector from starting", async () => {
     const child = start();
     await server.message(healthy);
     const pid = await collectorPid();
@@ -209,8 +209,8 @@ describe("the stand-in supervisor", () => {
     expect(await readFile(storage("agent.log"), "utf8")).toContain("EADDRINUSE");
   });
 
-  it("says APPLYING, then APPLIED, and keeps that over a restart; an empty configuration stops the collector", async () => {
-    await configure("1ms"); // shorter than any start, which the stand-in waits for
+  it("reports APPLYING and then APPLIED, keeps that across a restart, and stops the collector on an empty configuration", async () => {
+    await configure("1ms"); // the stand-in still waits for the collector to start
     const child = start();
     await server.message(healthy);
     const before = await collectorPid();
@@ -248,7 +248,7 @@ describe("the stand-in supervisor", () => {
     expect(alive(pid)).toBe(false);
   });
 
-  it("says APPLYING until the apply timeout, healthy or not, but FAILED at once when the collector exits, without a rollback", async () => {
+  it("reports APPLYING until the apply timeout, even if healthy, but FAILED at once when the collector exits, without a rollback", async () => {
     start();
     await server.message(healthy);
     const offered = server.messages.length;
@@ -266,7 +266,7 @@ describe("the stand-in supervisor", () => {
     await expect(fetch(`http://127.0.0.1:${collectorPort}/`)).rejects.toThrow();
   });
 
-  it("saves before it checks: text that is no YAML leaves the old collector running and breaks the next start", async () => {
+  it("saves a configuration before validating it, so invalid YAML leaves the collector running but breaks the next start", async () => {
     const child = start();
     await server.message(healthy);
     const pid = await collectorPid();
@@ -289,7 +289,7 @@ describe("the stand-in supervisor", () => {
     await server.message(healthy, since);
   });
 
-  it("describes the collector only at its own start: a swap needs a restart of the service [U79]", async () => {
+  it("reads the collector's version only at startup, so a new binary is reported only after a supervisor restart [U79]", async () => {
     const child = start();
     await server.message(healthy);
     const pid = await collectorPid();
@@ -311,21 +311,21 @@ describe("the stand-in supervisor", () => {
     expect(first.agentDescription?.identifyingAttributes.get("service.version")).toBe("0.162.0");
   });
 
-  it("keeps a new instance id, on the same connection and in its state", async () => {
+  it("adopts a new instance UID without reconnecting, and stores it", async () => {
     start();
     await server.message(healthy);
     const uid = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";
     const since = server.messages.length;
     server.send({ agentIdentification: { newInstanceUid: uid } });
     await server.message((message) => message.instanceUid === uid && healthy(message), since);
-    // The file is written in place, as the real one writes it: a reader may meet it empty, or a moment too early.
+    // Like the real supervisor, the stand-in writes the file in place. A read may find it empty or not yet updated.
     await eventually("the new id is stored", async () =>
       (await readFile(storage("persistent_state.yaml"), "utf8")).includes(uid),
     );
     expect(server.closes).toEqual([]);
   });
 
-  it("ends with a reason when the executable does not run", async () => {
+  it("exits with 1 and sends nothing if the collector executable does not run", async () => {
     await writeFile(join(folder, "versions", "0.161.0", "otelcol-contrib"), "#!/bin/sh\nexit 3\n", { mode: 0o755 });
     const child = start();
     expect(await once(child, "exit")).toEqual([1, null]);

@@ -22,7 +22,7 @@ import { flipByte } from "../support/flip-byte.ts";
 import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const SIMULATED = 9;
-/** One with an updater, a supervisor and a collector that it really installs. */
+/** A host that is not simulated: its updater really installs a collector under a supervisor. */
 const DEMO_HOST = "demo-1";
 const HOSTS = SIMULATED + 1;
 const VERSION = "0.161.0";
@@ -43,7 +43,7 @@ beforeAll(async () => {
     simulated: SIMULATED,
     temporalSettings: LEAN_TEMPORAL,
     pollInterval: "1h",
-    // The canary would fill the cache, and no later download would meet a broken depot.
+    // The canary would fill the cache, and no later download would reach a broken depot.
     configureServer: (file) => editYaml(file, ["artifacts", "downloadCacheSize"], 0),
   });
   api = createTourApi(stage.server.url, stage.credentials.adminToken);
@@ -62,7 +62,7 @@ const until = <T>(what: string, look: () => Promise<T | false | undefined>): Pro
   events.until(what, look, WITHIN_MS);
 const diskOf = (node: string, disk: "a" | "b"): string => join(dataDir, "depots", node, `disk-${disk}`);
 
-/** Whether the rollout is in this state; one that stopped is told at once. */
+/** Whether the rollout is in this state. Throws if it has stopped in another state, so that the test fails early. */
 async function isIn(state: string): Promise<boolean> {
   const rollout = (await api.rollouts()).find(({ fleet, n }) => fleet === FLEET && n === 1);
   if (rollout !== undefined && rollout.state !== state && STOPPED.has(rollout.state))
@@ -81,17 +81,19 @@ const isReplicated = async (): Promise<string | undefined> => {
   const found = await archive();
   return found?.replication === "replicated" ? found.sha256 : undefined;
 };
-/** What became of copies and nodes, the oldest first. */
+/** The replication history, oldest entry first. */
 async function history(): Promise<z.output<typeof replicationHistory>["items"]> {
   const { items } = await api.get<z.output<typeof replicationHistory>>("/api/v1/replication/history?limit=500");
   return items.toReversed();
 }
-/** Whether this is the newest word of the archive as a whole: the end of an execution writes it. */
+/**
+ * Whether the newest archive-level history entry has this kind. Replication writes such entries when an execution ends.
+ */
 async function isToldLast(kind: string, sha256: string): Promise<boolean> {
   const words = (await history()).filter((entry) => entry.sha256 === sha256 && entry.node === null);
   return words.at(-1)?.kind === kind;
 }
-/** What an operator's script does when it does not want to wait for the watchdog. */
+/** Wakes the replication workflow instead of waiting for its watchdog timer, as an operator's script would. */
 const lookNow = (): Promise<void> =>
   new Client({ connection: temporal }).workflow
     .getHandle(WORKFLOW_IDS.artifactReplication)
@@ -106,7 +108,7 @@ async function scrub(node: string): Promise<void> {
   expect(response.status, await response.text()).toBe(202);
 }
 
-/** Asking the depot also brings what it found into the history. */
+/** Querying the depot's status also copies its findings into the replication history. */
 async function hasRepaired(node: string, sha256: string): Promise<boolean> {
   const { findings } = await api.get<z.output<typeof depotStatus>>(`/api/v1/depots/${node}/status`);
   return findings?.recent.some((it) => it.kind === "repaired" && it.sha256 === sha256) ?? false;
@@ -147,7 +149,7 @@ test(
     const wave = waitingWave(await api.rollout(FLEET, 1));
     await api.control(FLEET, 1, "approve", { wave, reason: "the canary looks good" });
 
-    // while it runs: what is wrong is said
+    // The faults must be reported while the rollout runs.
     await scrub("depot-3");
     await lookNow();
     await until("the archive is called degraded, and the copy corrupt", async () => {
@@ -176,7 +178,9 @@ test(
   LIMIT_MS,
 );
 
-/** The story as the API tells it, of the archive and its copies, in its order; and as it was heard live. */
+/**
+ * Asserts that the replication history has the faults and repairs in order, and that the event stream reported them.
+ */
 async function allIsTold(sha256: string): Promise<void> {
   const told = (await history()).filter((entry) => entry.sha256 === sha256);
   const at = (kind: string, which: "find" | "findLast"): number =>

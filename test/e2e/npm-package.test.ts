@@ -20,7 +20,7 @@ let prefix: string;
 let tarball: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-package-"));
-  await chmod(folder, 0o711); // started by root, PostgreSQL runs under another account
+  await chmod(folder, 0o711); // under root, PostgreSQL runs as another user
   prefix = join(folder, "global");
   tarball = join(folder, (await sh(CLONE, `npm pack --pack-destination "${folder}" | tail -n 1`)).trim());
   await sh(folder, `npm install --global --prefix "${prefix}" --ignore-scripts "${tarball}"`);
@@ -49,7 +49,7 @@ async function sh(cwd: string, script: string, more: NodeJS.ProcessEnv = {}): Pr
   return stdout;
 }
 
-/** Every file and folder below `path`, with its size and the time of its last change. */
+/** A hash of the name, size and change time of every file and folder below `path`. */
 const contents = (path: string): Promise<string> => sh(path, "find . -printf '%p %s %C@\\n' | sort | sha256sum");
 
 async function expectWorkingPrograms(cwd: string, bin: string, modules: string): Promise<void> {
@@ -94,7 +94,7 @@ test(
 
     await mkdir(join(work, ".myriarch"), { recursive: true });
     await expectWorkingPrograms(work, join(prefix, "bin"), join(prefix, "lib/node_modules/myriarch/node_modules"));
-    // So much text is parsed by further threads.
+    // A file this large is parsed in worker threads.
     await writeFile(join(work, "starter/fleets/bad.yaml"), `${"# a comment\n".repeat(30_000)}kind: Fleet\n`);
     const refused = await sh(work, `"${prefix}/bin/myrctl" validate starter || echo exit $?`);
     expect(refused).toMatch(/fleets\/bad\.yaml.*\b30001:.*\nexit 1\n$/s);
@@ -108,7 +108,7 @@ test(
   "from a Git URL, in a folder without package.json: the programs run, and are those of the tarball",
   async () => {
     const project = join(folder, "project");
-    // The working tree, which may differ from the checkout's last commit. Its cached web UI and workflows save a build.
+    // Commit the working tree, which may differ from HEAD. Including the built web UI and workflows saves a build.
     const commit = `git init -q origin && cd origin
       git --work-tree="$CLONE" add -A -- ':/' ':(top,exclude)test/histories' ':(top,exclude)test/compat'
       git --work-tree="$CLONE" add -f -- ':/web/dist' ':/build/workflows-${await sourcesHash()}.js'

@@ -1,4 +1,4 @@
-/** The quickstart's start-up when something goes wrong: it says why at once, and leaves nothing running. */
+/** When the quickstart fails to start, it must report the cause at once and leave no process running. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -14,7 +14,7 @@ import { lowPort } from "../support/low-port.ts";
 import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
-/** Temporal's CLI 1.7.0 neither lists nor accepts it. */
+/** A flag that Temporal's CLI 1.7.0 neither lists nor accepts. */
 const NEWER_FLAG = "--ui-disable-news-fetch";
 
 let dataDir: string;
@@ -64,7 +64,10 @@ async function exitCode(): Promise<number | null | undefined> {
   return child?.exitCode;
 }
 
-/** The step that starts myriarchd has begun: Temporal runs, the ports are chosen, and the server does not listen yet. */
+/**
+ * Waits until the step that starts myriarchd begins: Temporal runs, the ports are chosen, and the server does not
+ * listen yet.
+ */
 const untilServerStarts = () =>
   eventually("the step that starts myriarchd", () => {
     expect(child?.exitCode, said).toBeNull();
@@ -87,7 +90,7 @@ test("starts an older Temporal from PATH; SIGTERM during start-up stops everythi
   expect(leftRunning()).toEqual([]);
 });
 
-test("a port that another program takes during start-up ends it with the cause, not in a crash loop", async () => {
+test("the quickstart exits with the cause, instead of crash looping, if another program takes its port during startup", async () => {
   start();
   await untilServerStarts();
   const other = createServer().listen(serverPort, "127.0.0.1");
@@ -96,7 +99,7 @@ test("a port that another program takes during start-up ends it with the cause, 
   expectCleanFailure("EADDRINUSE", `127.0.0.1:${serverPort}`);
 });
 
-test("a TEMPORAL_ADDRESS where nothing listens ends it with the cause", async () => {
+test("the quickstart exits with the cause if nothing listens on TEMPORAL_ADDRESS", async () => {
   const address = `127.0.0.1:${await lowPort()}`;
   start({ TEMPORAL_ADDRESS: address });
   expect(await exitCode(), said).toBe(1);

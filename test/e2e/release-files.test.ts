@@ -1,4 +1,4 @@
-/** The release command, for the files of other platforms. The other files have tests that install them. */
+/** Builds the release files for other platforms. The files for this platform are covered by tests that install them. */
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { ownVersion } from "../../src/cli/own-files.ts";
 import { CLONE, hasLinuxTools, outputOf, PATIENCE_MS, startScript } from "../support/page-steps.ts";
 
 const ELF_AARCH64 = "183";
-/** It downloads Node.js twice and compresses it twice, beside other tiers. */
+/** The build downloads and compresses Node.js twice, while other test tiers may be running. */
 const BUILD_MS = 2 * PATIENCE_MS;
 const options = { skip: !hasLinuxTools("dpkg-deb", "rpmbuild"), timeout: BUILD_MS + PATIENCE_MS };
 

@@ -27,7 +27,10 @@ const run = (command: string, ...args: string[]): string => execFileSync(command
 const lines = (text: string): string[] => text.split("\n").filter((line) => line !== "");
 const at = (path: string): string => join(folder, "root", path);
 
-/** Scriptlets run in a chroot. It gets the programs that the package requires, and a systemctl that takes notes. */
+/**
+ * Scriptlets run in a chroot. This adds the programs that the package requires, and a fake systemctl that logs its
+ * calls.
+ */
 function prepareRoot(): void {
   for (const path of ["run/systemd/system", "etc/systemd/system/multi-user.target.wants", "var/tmp"])
     mkdirSync(at(path), { recursive: true });
@@ -39,10 +42,10 @@ function prepareRoot(): void {
   writeFileSync(at("bin/systemctl"), systemctl, { mode: 0o755 });
 }
 
-/** Runs a transaction, and returns what its scriptlets asked of systemd. */
+/** Runs a transaction, and returns the systemctl calls of its scriptlets. */
 function transact(...args: string[]): string[] {
   writeFileSync(at("calls"), "");
-  // a failed %post only warns
+  // A failed %post scriptlet only prints a warning, so check the output.
   expect(run("sh", "-c", 'rpm "$@" 2>&1', "rpm", "--root", at(""), "--nodeps", ...args)).not.toContain("scriptlet");
   return lines(readFileSync(at("calls"), "utf8"));
 }
@@ -54,7 +57,7 @@ describe.skipIf(MACHINE === undefined || !hasLinuxTools("rpm", "rpmbuild"))("RPM
   }, 2 * PATIENCE_MS);
   afterAll(async () => await rm(folder, { recursive: true, force: true }));
 
-  it("owns its files and no folder of the system, and requires the executable's libraries", () => {
+  it("owns its files but no system folder, and requires the executable's libraries", () => {
     expect(basename(rpm)).toMatch(/^myriarch-updater-\d.*-1\.(x86_64|aarch64)\.rpm$/);
     const format = "[%{FILEMODES:perms} %{FILEUSERNAME}:%{FILEGROUPNAME} %{FILENAMES}\n]";
     expect(lines(run("rpm", "-qp", "--queryformat", format, rpm))).toEqual([

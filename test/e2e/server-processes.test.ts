@@ -76,7 +76,7 @@ test("SIGTERM ends the parent and both roles, also while they wait for their dat
   expect(ours()).toEqual([]);
 });
 
-test("a configuration that is not valid ends it with 78 and is not tried again", async () => {
+test("myriarchd exits with 78 on an invalid configuration, and does not retry", async () => {
   writeFileSync(config, "mode: prod\n");
   const running = start();
   const code = await new Promise<number | null>((resolve) => running.once("exit", resolve));

@@ -1,4 +1,6 @@
-/** One standalone installation through its life, by the commands of docs/operate/standalone.md, with simulated hosts. */
+/**
+ * The lifecycle of one standalone installation, using the commands of docs/operate/standalone.md, with simulated hosts.
+ */
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -142,7 +144,7 @@ describe.skipIf(!canDump)("a standalone installation", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  test("starts in production mode, signs in once by its link, and keeps secrets and services private", async () => {
+  test("starts in production mode, accepts its login link only once, and keeps secrets and services private", async () => {
     standalone = await machine.serve(stepOf("docs/operate/standalone.md", "Start the server"));
     expect(standalone.said).toMatch(/^PostgreSQL: .*\(\d+\.\d+, from .+\)$/m);
     expect(standalone.said).toMatch(/^Temporal: .*\(\d+\.\d+\.\d+, from .+\)$/m);
@@ -228,7 +230,7 @@ describe.skipIf(!canDump)("a standalone installation", () => {
     await stop();
   });
 
-  test("takes after-restore without its server, and does not fall back to the embedded data", async () => {
+  test("runs after-restore with --no-server, and does not fall back to the embedded data", async () => {
     standalone = await machine.serve(`${RESTART} --no-server`);
     expect(await machine.run(blockOf(PAGE, "myriarchd after-restore"))).toMatch(/missing from the backup.*: 0$/m);
     await stop();

@@ -1,4 +1,4 @@
-/** The quickstart's scripted tour as a user starts it: our own programs as processes, every fact checked from outside. */
+/** Runs the quickstart's scripted tour as a user would, with the real programs as processes and black-box checks. */
 import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,16 +10,16 @@ import { reserveStagePorts } from "../support/stage-ports.ts";
 const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 /** The tour takes five minutes, and has taken fifteen on an overloaded machine. */
 const LIMIT_MS = 30 * 60_000;
-/** Enough for three waves, and for ten control hosts beside the canary. */
+/** Enough for three waves, and for ten comparison hosts besides the canary. */
 const SIMULATED = 16;
 
 test(
-  "npm run quickstart -- --once: one commit after the other updates the demo hosts, and every fact holds [V17]",
+  "npm run quickstart -- --once: each commit updates the demo hosts, and every check of the tour passes [V17]",
   async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "myriarch-tour-"));
     await reserveStagePorts(dataDir);
     const tour = spawn(process.execPath, [QUICKSTART, "--once", "--hosts", String(SIMULATED)], {
-      // The tour's servers are its own, whatever this shell points at.
+      // The tour must start its own PostgreSQL and Temporal, even if this shell configures others.
       env: { ...process.env, MYRIARCH_DATA: dataDir, DATABASE_URL: "", TEMPORAL_ADDRESS: "" },
       stdio: ["ignore", "pipe", "pipe"],
     });
@@ -31,7 +31,7 @@ test(
       });
     const code = await new Promise<number | null>((resolve) => tour.once("exit", resolve));
     expect(code, said.slice(-4_000)).toBe(0);
-    expect(said).toMatch(/✓ .*rollout\/demo\/7/); // the last fact of the last chapter
+    expect(said).toMatch(/✓ .*rollout\/demo\/7/); // the tour's last check
     await rm(dataDir, { recursive: true, force: true });
   },
   LIMIT_MS,

@@ -1,4 +1,6 @@
-/** The updater as it is shipped: one file, on a host without Node; and the page for operators, whose commands are run. */
+/**
+ * Tests the updater's single-file executable on a host without Node, and runs the commands of deploy/systemd/README.md.
+ */
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -48,7 +50,10 @@ afterAll(async () => {
 beforeEach(async () => void (host = await ProcessHost.create(archives, authority)));
 afterEach(async () => await host.destroy());
 
-/** No Node to be found, and options that would end one: neither matters to the executable. */
+/**
+ * An environment with no Node on the PATH, and `NODE_OPTIONS` that would crash Node. The executable must not depend on
+ * either.
+ */
 const BARE = { PATH: "", NODE_OPTIONS: "--require /nowhere/to/be/found.cjs" };
 const bare = (...args: string[]) => spawnSync(executable, args, { cwd: "/", env: BARE, encoding: "utf8" });
 
@@ -80,10 +85,13 @@ describe("the executable, on a host without Node", () => {
   });
 });
 
-/** The page's shell commands, in order. */
+/** The README's shell code blocks, in order. */
 const blocks = Array.from(page.matchAll(/^```sh\n(.*?)^```/gms), ([, text = ""]) => text);
 
-/** Where the page's host is not this folder: paths, addresses, and the supervisor's service, of which there is none here. */
+/**
+ * Adapts a README block to the test host: replaces paths and addresses, and runs the supervisor as a child process
+ * instead of a service.
+ */
 function onFolder(block: string, folder: string): string {
   const { server, supervisor, collector, update } = parse(readFileSync(host.config, "utf8")) as {
     server: { endpoint: string };
@@ -91,7 +99,7 @@ function onFolder(block: string, folder: string): string {
     collector: { healthUrl: string };
     update: { allowedUrlPrefixes: string[] };
   };
-  // the demo collector is a script for `node`, which the supervisor's environment leads to, and nothing else does
+  // The demo collector is a Node script, so the supervisor's environment file puts `node` on its PATH.
   const child = `  manager: process\n  command: ${JSON.stringify(supervisor.command)}\n  environmentFile: ${folder}/supervisor.env\n`;
   const replaced: readonly (readonly [string, string])[] = [
     ["  manager: systemd\n  service: opampsupervisor\n", child],
@@ -112,11 +120,11 @@ function onFolder(block: string, folder: string): string {
   return replaced.reduce((text, [from, to]) => text.replaceAll(from, to), block);
 }
 
-describe("the page for operators", () => {
-  it("leads from nothing to an updated host by its own commands, without Node on the path [H27]", async () => {
+describe("the systemd README", () => {
+  it("has commands that set up and update a new host, without Node on the PATH [H27]", async () => {
     for (const path of [host.installDir, host.stateDir]) rmSync(path, { recursive: true });
     const folder = join(host.root, "page");
-    const here = join(folder, "here"); // where the operator stands
+    const here = join(folder, "here"); // the operator's working directory
     mkdirSync(here, { recursive: true });
     copyFileSync(executable, join(here, basename(executable)));
     await writeSum(join(here, basename(executable)));
@@ -126,7 +134,7 @@ describe("the page for operators", () => {
     mkdirSync(join(folder, "shims"));
     mkdirSync(join(folder, "only-notify"));
     symlinkSync("/usr/bin/systemd-notify", join(folder, "only-notify/systemd-notify"));
-    // what is asked of systemd; the unit's own command is started below
+    // A fake systemctl logs its calls to this file. The test starts the unit's command itself, below.
     const asked = join(folder, "systemctl-asked");
     writeFileSync(join(folder, "shims/systemctl"), `#!/bin/sh\necho "$@" >> ${asked}\n`, { mode: 0o755 });
     chmodSync(join(folder, "shims/systemctl"), 0o755);
@@ -171,7 +179,7 @@ describe("the page for operators", () => {
       for (const name of readdirSync(host.stateDir)) expect(page).toContain(name.replace(/-\d+-\d+\.sock$/, ".…sock"));
       expect(runBlock(newVersion)).toContain("updater.yaml: ok");
       expect(readFileSync(asked, "utf8")).toContain("restart myriarch-updater\n");
-      expect(runBlock(status)).toMatch(/updater: +running \(process \d+\)\n/); // on the file that is no longer there
+      expect(runBlock(status)).toMatch(/updater: +running \(process \d+\)\n/); // still the replaced executable
       expect(await host.signal("SIGTERM")).toBe(0);
       await host.untilProcesses({ supervisors: 0, collectors: 0 });
       if (socket !== undefined) expect((await socket.nextState()).text).toBe("STOPPING=1");

@@ -1,4 +1,4 @@
-/** The updater as a process on a demo host: versions installed, rolled back, and the process killed on the way. */
+/** The updater as a process on a demo host: installs, rollbacks, and recovery after the process is killed. */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it as base } from "vitest";
@@ -48,7 +48,9 @@ const it = base.extend<{ host: ProcessHost }>({
   },
 });
 
-/** Exactly one supervisor and one collector, soon: processes of others tell nobody when they come and go. */
+/**
+ * Waits until exactly one supervisor and one collector run. It polls, because they are not child processes of the test.
+ */
 const onePair = (host: ProcessHost) => host.untilProcesses({ supervisors: 1, collectors: 1 });
 
 /** Starts the updater, offers the archive, and waits until the updater was killed at the named point. */
@@ -84,7 +86,9 @@ describe("a demo host", () => {
       expect(host.active).toBe("0.161.0");
     });
 
-  it("installs what is offered: current, marker, running collector and component agree [U4]", async ({ host }) => {
+  it("installs the offered version, and the current link, marker, collector and reported status agree [U4]", async ({
+    host,
+  }) => {
     await host.start();
     await host.opamp.until("collector 0.160.0", () => host.reportedVersion === "0.160.0");
     const collectorUid = host.opamp.stateOf(false).instanceUid;
@@ -115,7 +119,7 @@ describe("a demo host", () => {
     expect(host.log).not.toMatch(/enrollment-token|download-token/);
   });
 
-  it("a second updater is refused; a start after kill -9 ends the orphans; SIGTERM ends everything [H15]", async ({
+  it("refuses a second updater, stops orphans after kill -9, and stops all processes on SIGTERM [H15]", async ({
     host,
   }) => {
     await host.start();
@@ -137,16 +141,16 @@ describe("a demo host", () => {
 
 const WHOLE = savedRemoteConfig("receivers: {nop: }\nexporters: {debug: }\n");
 
-/** One for each reaction of a supervisor; `startup-repair.test.ts` has every kind of damage. */
+/** One case for each way in which a supervisor reacts. `startup-repair.test.ts` covers every kind of damage. */
 const DAMAGED = [
-  { name: "no YAML, so that the supervisor exits", bytes: savedRemoteConfig("receivers: [\n") },
+  { name: "invalid YAML, so that the supervisor exits", bytes: savedRemoteConfig("receivers: [\n") },
   { name: "empty, so that the supervisor runs no collector", bytes: new Uint8Array() },
   { name: "truncated, so that the supervisor ignores it", bytes: WHOLE.subarray(0, WHOLE.byteLength >> 1) },
 ];
 
-// These mostly wait for the updater's next check, so they run side by side.
-describe.concurrent("a start on a damaged saved configuration ends with a collector; the file is kept and named", () => {
-  it.for(DAMAGED)("$name", async ({ bytes }, { host }) => {
+// These tests mostly wait for the updater's next check, so they run concurrently.
+describe.concurrent("the updater quarantines a damaged saved configuration and starts a collector", () => {
+  it.for(DAMAGED)("if the file is $name", async ({ bytes }, { host }) => {
     const storage = join(host.root, "supervisor");
     mkdirSync(storage, { mode: 0o700 });
     writeFileSync(join(storage, "last_recv_remote_config.dat"), bytes, { mode: 0o600 });
@@ -155,7 +159,7 @@ describe.concurrent("a start on a damaged saved configuration ends with a collec
     expect(readFileSync(join(storage, aside))).toEqual(Buffer.from(bytes));
     await onePair(host);
     await host.opamp.until("healthy", () => host.opamp.stateOf(false).health?.healthy === true);
-    host.offer(good); // and nothing is in the way of an update
+    host.offer(good); // an update still works
     await host.attemptEnds("succeeded", "0.161.0");
     expect(host.log).toContain(aside);
   });
@@ -200,8 +204,8 @@ async function expectRecoverRepairs(
 }
 
 /**
- * One point for each outcome. `recover.test.ts` dies before every effect, and `npm run chaos -- updater` kills the real
- * process at every point, of the update and of `recover`.
+ * One kill point for each outcome. `recover.test.ts` simulates a crash before every side effect, and `npm run chaos --
+ * updater` kills the real process at every point of an update and of `recover`.
  */
 const MOMENTS = [
   { at: "after rename <state>/journal.json#1", active: "0.160.0", status: "failed" },
@@ -209,14 +213,16 @@ const MOMENTS = [
   { at: "before unlink <state>/journal.json#1", active: "0.161.0", status: "succeeded" },
 ];
 
-describe("killed at a named point, the next start brings the old or the new version, healthy [U76][H1][H23]", () => {
-  it.for(MOMENTS)("$at", ({ at, ...outcome }, { host }) => expectStartRepairs(host, at, { archive: good, ...outcome }));
+describe("an updater that is killed during an update restores a healthy old or new version [U76][H1][H23]", () => {
+  it.for(MOMENTS)("at its next start, after a kill $at", ({ at, ...outcome }, { host }) =>
+    expectStartRepairs(host, at, { archive: good, ...outcome }),
+  );
 
-  it("so does `recover`, also when it is killed itself and run again", ({ host }) =>
+  it("with `recover`, even if that is killed too and run again", ({ host }) =>
     expectRecoverRepairs(host, "after start#1", { archive: good, active: "0.161.0", status: "failed" }));
 });
 
-// Each waits out the health timeout, so they run side by side.
+// Each test waits for the health timeout, so they run concurrently.
 describe.concurrent("a release that does not stay healthy", () => {
   const rolledBack = (): Outcome => ({ archive: broken, active: "0.160.0", status: "rolled_back" });
 
@@ -247,7 +253,7 @@ describe.concurrent("a release that does not stay healthy", () => {
     expectRecoverRepairs(host, "after rename <install>/current#1", rolledBack()));
 });
 
-it("a missing token or CA file keeps no host from being repaired; the start then names the setting [H25]", async ({
+it("the updater repairs a host even without its token or CA file, and then fails with the setting's name [H25]", async ({
   host,
 }) => {
   const settings = parse(readFileSync(host.config, "utf8")) as { server: object };

@@ -28,7 +28,10 @@ import { send } from "./support/traffic.ts";
 const OURS = ["myriarch-updater", "opampsupervisor"];
 const UNENROLL = "myriarch-updater unenroll";
 
-/** A collector reads the first claim in its last KiB. */
+/**
+ * Installs a test collector that lacks the component `type`. It reads the first `#release` line in its last KiB, so the
+ * padding hides the original line.
+ */
 const buildWithout = (host: Host, type: string, path: string): Promise<string> =>
   host.run(`install -m 0755 ${DOWNLOADS}/otelcol-${FIRST} ${path}.new
 printf '%1024s\\n#release {"version":"${FIRST}","without":["${type}"]}\\n' '' >> ${path}.new; mv ${path}.new ${path}`);
@@ -45,7 +48,7 @@ const REFUSED: [service: string, cause: string][] = [
 ];
 
 describe.skipIf(cannotBoot).concurrent("adoption and its reversal", () => {
-  it("refuses what it cannot run, and hands back despite a broken unit, a kill and a lost server", async (test) => {
+  it("refuses unsupported units, and unenrolls despite a broken unit, a kill and an unreachable server", async (test) => {
     const { expect } = test;
     const host = await bootHost(test, "hand-back-own");
     await Promise.all([giveToken(host), installOwnUnit(host), buildWithout(host, "opamp", "/usr/local/bin/core")]);
@@ -62,7 +65,7 @@ describe.skipIf(cannotBoot).concurrent("adoption and its reversal", () => {
     expect((await host.exec(`${ENROLL} --adopt-unit absent`)).code).toBe(1);
     expect((await host.exec(`${ENROLL} --adopt-unit otel@`)).code).toBe(2);
 
-    // It runs without being enabled, and the package that it does not use is installed too.
+    // The unit runs without being enabled. Upstream's collector package is also installed, but not in use.
     await host.run(`systemctl disable ${OWN_UNIT}; systemctl stop ${OWN_UNIT}
 dpkg --install ${DOWNLOADS}/otelcol-contrib_${FIRST}_*.deb; systemctl disable --now otelcol-contrib; systemctl start ${OWN_UNIT}`);
     const before = await ownUnitState(host);
@@ -137,7 +140,7 @@ systemctl stop test-server.socket test-server.service`);
     await delivers(host, "fleet");
   });
 
-  it("hands back a host that a released updater adopted", async (test) => {
+  it("unenrolls a host that a released updater adopted", async (test) => {
     const { expect } = test;
     await copyFile(await buildReleasedPackage(), join(site().downloads, "adopting-updater.deb"));
     const host = await bootHost(test, "hand-back-released");

@@ -1,4 +1,7 @@
-/** Running collectors with traffic get their first configuration from a fleet that has proven it, and are handed back. */
+/**
+ * Adopted collectors with live traffic get their fleet's last known good configuration, and can return to their own
+ * service.
+ */
 import { describe, it, type TestContext } from "vitest";
 import { stringify } from "yaml";
 import type { z } from "zod";
@@ -66,7 +69,7 @@ describe.skipIf(cannotBoot).concurrent("adoption", () => {
       .toSorted((a, b) => a.from - b.from);
     test.expect(second?.from).toBeGreaterThanOrEqual(first?.to ?? Infinity);
 
-    // Whichever package goes first, the printed commands bring the old service back.
+    // Whichever package is purged first, the printed commands bring the old service back.
     const orders = ["myriarch-updater opampsupervisor", "opampsupervisor myriarch-updater"];
     for (const [index, host] of gateways.entries()) {
       const output = await host.run(`for name in ${orders[index]}; do dpkg --purge $name 2>&1; done`);

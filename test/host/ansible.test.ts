@@ -48,7 +48,7 @@ describe.skipIf(cannotBoot || !hasLinuxTools("ansible-playbook", "ssh")).concurr
       vault_otlp_token: SECRET,
       myriarch_ca_file: join(site().downloads, "ca.crt"),
     });
-    // The role must find a health endpoint that the blueprint has moved.
+    // The role must find the health endpoint even if the blueprint changes its port.
     const config = collectorConfig({}, { extensions: { health_check: { endpoint: "127.0.0.1:13144" } } });
     await openFleet(host.name).commit({ version: FIRST, config });
 

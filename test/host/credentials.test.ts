@@ -43,7 +43,7 @@ describe.skipIf(cannotBoot).concurrent("two hosts of one token", () => {
       /pair-kept .*\npair-lost /,
     );
 
-    // An enrolled host can switch after the token is closed. Its new credential survives an enrollment that is undone.
+    // A host can switch to its own credential after the token is closed, and keeps it even if `enroll` then fails.
     await operator("myrctl tokens close pair");
     expect(await kept.run(`! ${ENROLL} --timeout 1ms 2>&1`, token)).toContain("keeps its new credential");
     expect(await identityOf(kept, "own")).toEqual(identities[1]);
@@ -59,7 +59,7 @@ describe.skipIf(cannotBoot).concurrent("two hosts of one token", () => {
     await lost.deliverLog();
     expect(await lost.run(`! ${ENROLL} 2>&1`, token)).toContain("closed to new hosts");
 
-    // The other host still gets changes. This one leads nowhere, which the server must say.
+    // The other host still gets changes. This change breaks the exporter, which the server must report.
     const before = (await kept.collector()).remoteConfig.hash;
     const exporters = { otlp_http: { endpoint: "http://127.0.0.1:4318/nowhere" } };
     await fleet.commit({ config: collectorConfig({}, { exporters }) });

@@ -1,4 +1,4 @@
-/** Variables, files and logs of a host, without a shell on it. */
+/** Inspects a host's variables, files and logs through the server, without shell access to the host. */
 import { describe, it } from "vitest";
 import type { FailureLogs, HostLogs } from "../../src/domain/api-schemas/diagnostics.ts";
 import { connectedHost, editSettings, settled } from "./support/enrolled-host.ts";
@@ -14,7 +14,7 @@ const withHeaders = (headers: object): object =>
   collectorConfig({}, { exporters: { otlp_http: { endpoint: BACKEND_URL, headers } } });
 
 describe.skipIf(cannotBoot).concurrent("a host's diagnostics", () => {
-  it("keep a configuration from the host until it has the variables and files, and reload them", async (test) => {
+  it("do not send a configuration until the host has its variables and files, and reload the variables", async (test) => {
     const { expect } = test;
     const host = await connectedHost(test, "variables");
     const fleet = openFleet(host.name);
@@ -94,7 +94,7 @@ describe.skipIf(cannotBoot).concurrent("a host's diagnostics", () => {
     await send(host, "a line");
     await hasReported(host, 15_000);
 
-    // The collector's error has the URL, and so the variable's value.
+    // The collector's error contains the URL, and with it the variable's value.
     const exporters = { otlp_http: { endpoint: `${BACKEND_URL}/\${env:INGEST}` } };
     const policy = { healthWait: "2m", dataFlow: { onNoEvidence: "continue" } };
     const n = await fleet.startRollout({ config: collectorConfig({}, { exporters }), policy });

@@ -35,7 +35,7 @@ async function giveToken(host: Host): Promise<string> {
   return /myr_enroll_\S+/.exec(file)?.[0] ?? "";
 }
 
-/** Everything that enrollment may change. */
+/** Captures the files and unit states that enrollment may change. */
 const snapshot = (host: Host): Promise<string> =>
   host.run(`set +e +o pipefail
 folders=$(ls -d /etc/{myriarch,opampsupervisor,otelcol-contrib,systemd/system} /opt/otelcol)
@@ -173,7 +173,7 @@ systemctl daemon-reload; systemctl reload opampsupervisor || true`);
     const host = await bootHost(test, "enroll-old", { supervisor: "old" });
     const script = await readFile(new URL("fixtures/enroll-0.1.0.sh", import.meta.url), "utf8");
     await host.write("/root/enroll.sh", script.replaceAll("<enrollment token>", await giveToken(host)));
-    // What matters of the 0.1.0 package: updater.yaml was a conffile.
+    // Build a minimal stand-in for the 0.1.0 package, in which updater.yaml was a conffile.
     await host.run(`mkdir -p released/{DEBIAN,etc/myriarch}
 echo '# an example' > released${UPDATER_CONFIG}
 echo ${UPDATER_CONFIG} > released/DEBIAN/conffiles
@@ -218,7 +218,7 @@ apt-get -y --allow-downgrades install ./opampsupervisor_*.deb`);
     await failToBind(host, fleet, { version: FIRST });
   });
 
-  it("adopts upstream's collector package only when asked, undoes a failed adoption, and lets go again", async (test) => {
+  it("adopts upstream's collector package only when asked, undoes a failed adoption, and restores the package on leaving", async (test) => {
     const { expect } = test;
     const host = await bootHost(test, "enroll-adopt", { trustsCa: false });
     await giveToken(host);
@@ -227,7 +227,7 @@ install -m 0644 trusted_root.json /etc/myriarch/trusted_root.json
 echo SSL_CERT_FILE=${DOWNLOADS}/ca.crt >> /etc/otelcol-contrib/otelcol-contrib.conf
 printf from-the-package | install -m 0640 -g adm /dev/stdin /etc/secret
 usermod -aG adm otelcol-contrib`);
-    // It needs the old service's environment and groups.
+    // This configuration needs the old service's environment and groups.
     const own = marked("${file:/etc/secret}") as { service: object };
     const configure = (config: object) =>
       host.run("cat > /etc/otelcol-contrib/config.yaml; systemctl restart otelcol-contrib", stringify(config));

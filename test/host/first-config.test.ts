@@ -11,7 +11,7 @@ import { running } from "./support/running.ts";
 import { api } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
-/** The server cannot know that the batch processor has no such key. */
+/** Passes the server's validation, but the collector rejects the unknown key. */
 const REFUSED = collectorConfig({ batch: { no_such_key: true } });
 
 const offersOf = async ({ name }: Host, n: number): Promise<string[]> =>
@@ -45,13 +45,13 @@ async function failFirstThenFix({ expect }: TestContext, host: Host): Promise<Fl
 }
 
 describe.skipIf(cannotBoot).concurrent("a first configuration that fails", () => {
-  it("returns a host with the old supervisor to its base configuration; a later pair that keeps exiting is reverted", async (test) => {
+  it("is reverted to the base configuration under the old supervisor, and a later crash-looping change is reverted too", async (test) => {
     const { expect } = test;
     const host = await connectedHost(test, "first-config-old", { supervisor: "old" });
     const fleet = await failFirstThenFix(test, host);
     const good = (await host.collector()).remoteConfig.hash;
 
-    // The updater's check is over before the first exit, so only the server's health wait can see them.
+    // The updater's health check ends before the first exit, so only the server's health wait can detect the crashes.
     const change = { version: EXITS_AFTER_20_S, config: collectorConfig({ batch: {} }), policy: { healthWait: "2m" } };
     const { rollout, target } = await fleet.rollOut(change);
 
@@ -61,7 +61,7 @@ describe.skipIf(cannotBoot).concurrent("a first configuration that fails", () =>
     expect(await running(host)).toMatchObject({ version: FIRST, processors: [] });
   });
 
-  it("does so with the current one, whose automatic rollback of a later one is no success", async (test) => {
+  it("is reverted under the current supervisor, whose automatic rollback of a later change does not count as success", async (test) => {
     const { expect } = test;
     const supervisorSettings = { "agent.automatic_config_rollback": true };
     const host = await connectedHost(test, "first-config", { supervisorSettings });

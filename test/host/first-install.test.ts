@@ -11,7 +11,7 @@ const inState = (host: Host, state: NonNullable<Agent["firstInstall"]>["state"])
   host.updater(({ firstInstall }) => firstInstall?.state === state);
 
 describe.skipIf(cannotBoot)("a host without a collector", () => {
-  it("is visible at once, reports a release that fails, and ends with a good one and its configuration", async (test) => {
+  it("is listed at once, reports a failed first install, and then gets a good release and its configuration", async (test) => {
     const { expect } = test;
     const host = await connectedHost(test, "first-install");
     await inState(host, "no_fleet");
@@ -25,7 +25,7 @@ describe.skipIf(cannotBoot)("a host without a collector", () => {
     const { firstInstall } = await inState(host, "failed");
     expect(firstInstall).toMatchObject({ version: EXITS_AFTER_1500_MS, failures: 1 });
     expect(firstInstall?.lastError).toMatch(/\bhealth:/);
-    // While the collector of the undone install counts as connected, myrctl explains that one.
+    // Wait until the failed install's collector is offline. Until then, myrctl explains it instead of the updater.
     await host.collector(({ connected }) => !connected);
     expect(JSON.parse(await operator(`npx myrctl explain agent ${host.name} -o json`))).toMatchObject({
       verdict: "failed",

@@ -8,11 +8,11 @@ import { api, until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 import { hasReported, send } from "./support/traffic.ts";
 
-/** As in the starter policy. */
+/** The data flow settings of the starter's rollout policy. */
 const dataFlow = { onNoEvidence: "continue" };
 
 describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () => {
-  it("stops when the receiver of a young collector moves to another port, also after one more commit", async (test) => {
+  it("stops when the receiver of a newly started collector moves to another port, even if another commit follows", async (test) => {
     const { host, fleet } = await enrolledHost(test, "port", {
       policy: { dataFlow },
       prepare: (it) => send(it, "a line"),
@@ -27,7 +27,7 @@ describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () =
     await host.deliverLog();
   });
 
-  it("outlives a reboot of its canary during the wait for an approval, and reverts it when the backend refuses it", async (test) => {
+  it("tolerates a canary reboot while waiting for approval, and reverts the canary when the backend refuses its data", async (test) => {
     const [canary, other] = await Promise.all([
       connectedHost(test, "late-1", { prepare: (it) => send(it, "a line") }),
       connectedHost(test, "late-2", { prepare: (it) => send(it, "a line") }),

@@ -13,7 +13,7 @@ describe.skipIf(cannotBoot).concurrent("the health check of an update", () => {
     const { expect } = test;
     const { host, fleet } = await enrolledHost(test, "crash-loops", { defaultWaits: true });
 
-    // The exits end the check, not its timeout.
+    // The check must fail because of the exits, not because it timed out.
     const crashLoop = { phase: "rolled_back", failureClass: "health", error: expect.stringMatching(/exited 2 times/) };
 
     const early = await fleet.rollOut({ version: EXITS_AFTER_1500_MS });

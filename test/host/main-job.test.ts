@@ -1,4 +1,4 @@
-/** The job that Myriarch exists for: the starter's blueprint, the timing that enrollment writes, and real data. */
+/** The main use case end to end, with the starter's blueprint, default timing settings and real telemetry. */
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { parseDocument } from "yaml";

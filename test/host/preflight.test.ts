@@ -21,7 +21,7 @@ const CONFIG = {
 };
 
 describe.skipIf(cannotBoot).concurrent("preflight", () => {
-  it("has the supervisor's groups, arguments and environment, and reports the true cause of a failure", async (test) => {
+  it("runs with the supervisor's groups, arguments and environment, and reports the true cause of a failure", async (test) => {
     const { expect } = test;
     const { host, fleet } = await enrolledHost(test, "preflight", {
       config: CONFIG,

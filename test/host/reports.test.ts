@@ -1,4 +1,4 @@
-/** What the server says about a real collector: drift, its name and version, and why it refused a configuration. */
+/** What the server reports about a real collector: drift, its name and version, and why it refused a configuration. */
 import { readFile } from "node:fs/promises";
 import { Client, Connection } from "@temporalio/client";
 import { describe, it } from "vitest";

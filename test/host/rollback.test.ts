@@ -1,4 +1,7 @@
-/** Rollbacks on hosts with the settings that enrollment writes, so their updaters refuse other downgrades. */
+/**
+ * Rollbacks on hosts with the default settings from enrollment. Their updaters refuse any downgrade that is not a
+ * rollback.
+ */
 import { describe, it } from "vitest";
 import { mentioning } from "../support/mentioning.ts";
 import { defaultHost, settled } from "./support/enrolled-host.ts";
@@ -8,7 +11,7 @@ import { running } from "./support/running.ts";
 import { api, operator, until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
-/** The rollout stays open after its first host. */
+/** A policy whose long bake keeps the rollout open after its first host. */
 const CANARY = { waves: [{ name: "canary", upTo: 1, bake: "1h" }] };
 
 const selecting = (...values: string[]) => ({
@@ -62,7 +65,7 @@ describe.skipIf(cannotBoot).concurrent("a rollback", () => {
     const other = during.findIndex(({ processors }) => processors.length === 0);
 
     expect((await lab.control(rollout, "rollback")).rollout).toMatchObject({ state: "rolled_back", notRolledBack: 0 });
-    // The successor also shows that the planner has seen both hosts since the rollback.
+    // The next rollout also proves that the planner has evaluated both hosts since the rollback.
     const successor = await lab.rollOut({ version: SECOND });
     expect(Object.keys(successor.rollout.holds)).toEqual(["earlier_stop"]);
     const after = await runs();

@@ -1,4 +1,6 @@
-/** The tutorial's commands, in the clone and over SSH. Only the addresses of the server and of GitHub are replaced. */
+/**
+ * Runs the tutorial's commands, in the clone and over SSH. Only the addresses of the server and of GitHub are replaced.
+ */
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -41,7 +43,7 @@ it("the tutorial has twelve commands", async ({ expect }) => {
 });
 
 it.skipIf(cannotBoot)(
-  "they lead to telemetry at a backend, and through a gated rollout",
+  "the tutorial's commands deliver telemetry to a backend and complete a gated rollout",
   { timeout: 3 * PATIENCE_MS },
   async (test) => {
     const { expect } = test;
@@ -53,7 +55,7 @@ it.skipIf(cannotBoot)(
       [SUPERVISOR_RELEASE]: `file://${downloads}`,
       amd64: MACHINE?.debian ?? "",
     };
-    // The releases are the test's own, so both sides get their trusted root beforehand.
+    // A test authority signs the releases, so the server and the host get its trusted root first.
     const { trustedRootFile, gitFolder } = installation;
     const artifacts = { sourceBaseUrl: `file://${dirname(gitFolder)}/mirror`, trustedRootFile };
     const home = join(folder, "tutorial-home");
@@ -78,7 +80,7 @@ curl -fsS --cacert enroll/ca.pem --oauth2-bearer "$(cat secrets/admin-token)" ${
 
     await machine.run(IN_CLONE + packages + fleet);
     const { pid } = await machine.serve(IN_CLONE + start);
-    // As Ctrl-C does. A signal to npx alone would not reach the server.
+    // Signal the process group, as Ctrl-C does. A signal to npx alone would not reach the server.
     test.onTestFinished(async () => {
       signalProcess(-pid, "SIGINT");
       await until("the server stops", () => !existsSync(join(machine.data, "lock")));

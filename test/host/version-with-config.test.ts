@@ -14,7 +14,10 @@ const OLD_PAIR = { version: WITHOUT_LIMITER, processors: ["resource"] };
 const NEW_PAIR = { version: WITHOUT_RESOURCE, processors: ["memory_limiter"] };
 const SAVED_CONFIG = "/var/lib/opampsupervisor/last_recv_remote_config.dat";
 
-/** Until the next boot, the updater's test build runs, kills itself at this point of an update and is not restarted. */
+/**
+ * Runs the updater's test build until the next boot. It kills itself at `point` of an update, and systemd does not
+ * restart it.
+ */
 async function killUpdaterAt(host: Host, point: string): Promise<void> {
   const dropIn = `[Service]
 Restart=no
@@ -46,7 +49,7 @@ describe.skipIf(cannotBoot).concurrent("version and configuration in one commit"
     expect(await running(host)).toMatchObject({ version: FIRST, processors: ["resource"] });
     await host.deliverLog();
 
-    // Each half was stopped before, so a person has to let the pair through.
+    // Earlier stopped rollouts carried this version and this configuration, so an operator must resume this one.
     const stopped = await fleet.rollOut({ version: WITHOUT_RESOURCE });
     expect(Object.keys(stopped.rollout.holds)).toEqual(["earlier_stop"]);
     const together = await fleet.control(stopped.rollout, "resume");
@@ -55,7 +58,7 @@ describe.skipIf(cannotBoot).concurrent("version and configuration in one commit"
     await host.deliverLog();
   });
 
-  it("goes forward and back when each binary accepts only its own configuration", async (test) => {
+  it("updates and rolls back when each binary accepts only its own configuration", async (test) => {
     const { expect } = test;
     const { host, fleet } = await enrolledHost(test, "exclusive", { version: WITHOUT_LIMITER, config: USES_RESOURCE });
 
@@ -69,7 +72,7 @@ describe.skipIf(cannotBoot).concurrent("version and configuration in one commit"
     await host.deliverLog();
   });
 
-  it("ends on one pair when the host dies in the middle of the swap", async (test) => {
+  it("ends with a matching version and configuration when the host dies in the middle of the swap", async (test) => {
     const { expect } = test;
     const { host, fleet } = await enrolledHost(test, "killed", { version: WITHOUT_LIMITER, config: USES_RESOURCE });
 

@@ -65,7 +65,7 @@ async function drive(workflow: WorkflowState, fleet: string): Promise<void> {
   }
 }
 
-/** Offers and watches once. */
+/** Opens one batch of offers, and then waits for a change in their progress. */
 async function round(fleet: string, holds: string): Promise<"again" | "over"> {
   const offered = await short.openOffers.executeWithOptions({ summary: "open offers" }, [
     { ...WAVE, fleet, limit: OFFER_BATCH },

@@ -1,4 +1,7 @@
-/** Release 0.3.0 let its workers wait for singleton workflows, which slept until `waitEnded`. This replays those waits. */
+/**
+ * In release 0.3.0, an idle singleton workflow slept ("parked") until a worker sent `waitEnded`. This code replays
+ * those waits.
+ */
 import { condition, patched, setHandler } from "@temporalio/workflow";
 import type { Watched } from "../../activities/plan/watch-fleets.ts";
 import type { Reason } from "../../activities/replication/watch-replication.ts";
@@ -6,7 +9,7 @@ import { waitEnded } from "../../temporal/messages.ts";
 
 const MAX_PARKED_MS = 15 * 60_000;
 
-/** Its marker is among the commands of those histories. */
+/** Histories with parking contain this patch marker, so a replay must call this even if it ignores the result. */
 export const hadParking = (): boolean => patched("park-singletons");
 
 export async function watchFleetsParked(watch: () => Promise<Watched>): Promise<void> {

@@ -109,7 +109,10 @@ async function drive(workflow: WorkflowState, input: RolloutInput): Promise<Roll
 
 const mayHandOver = ({ state }: View): boolean => !isFinalState(state) && patched("hand-over");
 
-/** This cancels a running wave, which the next run starts again from its rows. */
+/**
+ * Continues as new with the current workflow code. This cancels a running wave, which the next run restarts from the
+ * database.
+ */
 async function handOver({ fleet, n }: WorkflowState): Promise<never> {
   await settleMessages();
   return continueAsNew<typeof legacyRollout>({ fleet, n });
@@ -170,7 +173,7 @@ async function runWave(workflow: WorkflowState, k: number | null, direction: "fo
       found === undefined ? ALL[direction] : `wave ${found.k + 1} of ${view?.waves.length ?? 0}, ${name}`,
     ),
   );
-  // After a message, the wave's copy may be the older one.
+  // If a message arrived meanwhile, the view that the wave returned may be older than the workflow's.
   if (result.view !== undefined && workflow.view === view && patched("wave-returns-view")) workflow.view = result.view;
   else workflow.stale = true;
   return result;

@@ -7,7 +7,7 @@ import { brief } from "../rollout-activities.ts";
 import { show } from "../show.ts";
 
 export type View = Loaded;
-/** `stale`: the rows have changed since `view` was read. */
+/** `stale` is true if the rows may have changed since `view` was read. */
 export type WorkflowState = Controlled & { stale: boolean };
 
 export function createWorkflowState(fleet: string, n: number): WorkflowState {

@@ -19,12 +19,12 @@ import { RETRY } from "../rollout-activities.ts";
 const MAX_WATCH_MS = 3_600_000;
 /** The watcher fills freed slots itself for this long, so a busy wave adds two activities a minute. */
 const REFILL_MS = 60_000;
-/** Far below 4,000 events, also on a slow server. */
+/** Keeps a history far below 4,000 events, even on a slow server. */
 export const CONTINUE_AFTER_EVENTS = 2_000;
 /** A run of a wave stays below 2,000 events, however long it is paused. */
 const BUDGET = 1_800;
 
-/** Whether to continue as new. `hadOldLimit`: release 0.1.0 checked at this point too, with a higher limit. */
+/** Whether to continue as new. Set `hadOldLimit` at call sites where release 0.1.0 checked its higher limit. */
 export function isLong(hadOldLimit = true): boolean {
   const { historyLength } = workflowInfo();
   return (
@@ -79,7 +79,7 @@ export async function legacyWave(input: WaveInput): Promise<WaveResult> {
   }
 }
 
-/** One activity for each measurement. They store their results, from which the wave's gate decides. */
+/** Runs one activity per due measurement. Each stores its result for the wave's analysis gate. */
 async function measure(ref: { fleet: string; n: number; k: number }, due: readonly DueCheck[]): Promise<void> {
   await Promise.all(
     due.map(({ check, provider, dueMs, number, count }) => {

@@ -1,4 +1,4 @@
-/** The command lines whose answers are recorded. */
+/** The commands whose output is recorded for the compatibility tests. */
 import { WAITING_HOST } from "../support/enrolled-host.ts";
 import { OLD_HOST, type Agent, type Get } from "../support/installation.ts";
 import { DEPARTED_HOST, POD } from "../support/pod.ts";
@@ -63,7 +63,10 @@ export const STANDALONE: readonly string[] = json(`
   tokens list api
   tokens list enrollment`);
 
-/** First reads, then changes that leave the three fleets as they are. No command names a row that expires. */
+/**
+ * Commands for a running server: first reads, then writes that leave the three fleets unchanged. No command refers to a
+ * row that expires.
+ */
 export async function onlineCommands(get: Get): Promise<string[]> {
   const first = async (path: string, name?: string): Promise<string> => {
     const { items } = await get<{ items: { id: string; name?: string }[] }>(path);

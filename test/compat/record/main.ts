@@ -29,7 +29,7 @@ import {
 import { playScenario } from "./scenario.ts";
 import { recordStandalone } from "./standalone.ts";
 
-/** What a start makes anew, and what only concerns the processes of one run. */
+/** Files that are not recorded, because startup recreates them or they belong to the processes of one run. */
 const LEFT_OUT = [
   "postgres",
   "logs",
@@ -95,7 +95,10 @@ async function recordInstallation(): Promise<void> {
   await saveFolder("data-folder.tar.gz", DATA_DIR, LEFT_OUT);
 }
 
-/** From the fixtures, not from the installation that made them, so that the tests later see the same conditions. */
+/**
+ * Records command output from the saved fixtures, not from the original installation, so that the tests later run under
+ * the same conditions.
+ */
 async function recordAnswers(): Promise<void> {
   await withClosers(async (onEnd) => {
     const folder = await unpackDataFolder(release);

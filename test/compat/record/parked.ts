@@ -40,7 +40,7 @@ export const killWhileParked = (stage: Stage): Promise<void> =>
       );
   });
 
-/** The parent dies first, so that it restarts no child. */
+/** Kills the parent process first, so that it cannot restart a child. */
 async function killServer({ programs, server }: Stage): Promise<void> {
   const running = () => findProcesses((args) => args.includes(server.configFile));
   const all = running();

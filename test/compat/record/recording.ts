@@ -39,7 +39,7 @@ export async function beginRecording(): Promise<void> {
 export async function saveDatabase(name: string, url: string): Promise<void> {
   const dump = ["--inserts", "--no-owner", "--no-privileges", url];
   const { stdout } = await run("pg_dump", dump, { maxBuffer: 2 ** 26 });
-  await save(name, stdout.replaceAll(/^\\(un)?restrict .*\n/gm, "")); // commands of psql, not SQL
+  await save(name, stdout.replaceAll(/^\\(un)?restrict .*\n/gm, "")); // psql commands, not SQL
 }
 
 /** Archives and removes `DATA_DIR`. `services` is the folder in it that has the data of PostgreSQL and Temporal. */

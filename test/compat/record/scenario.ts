@@ -38,7 +38,7 @@ const POLICIES = {
     ],
   },
 };
-/** It names no port: the hosts get other ports when the recording is unpacked. */
+/** The blueprint has no fixed ports, because hosts get new ports when the recording is unpacked. */
 export const BLUEPRINT = {
   parameters: { verbosity: { type: "string", default: "basic" } },
   config: {
@@ -51,7 +51,7 @@ export const BLUEPRINT = {
     },
   },
 };
-/** Rows in the tables that rollouts leave empty. */
+/** These commands add rows to the tables that rollouts leave empty. */
 const COMMANDS = [
   "tokens create api reader --role viewer",
   "tokens create enrollment spare --label site=lab",
@@ -113,7 +113,10 @@ export async function playScenario(stage: Stage): Promise<void> {
   await eventually("the refusal", async () => (await get<{ state: string }>("/gitops/status")).state === "error");
 }
 
-/** Starts an updater that kills itself at that point. Start 1 of the supervisor is the first, 2 the swap, 3 the rollback. */
+/**
+ * Starts an updater that kills itself at `point`. Supervisor start #1 is the initial one, #2 follows the version swap,
+ * and #3 follows the rollback.
+ */
 async function startDoomed(stage: Stage, name: string, point: string): Promise<void> {
   await startHost(stage, name, { updaterScript: FAULTY_UPDATER, env: { MYRIARCH_FAULT: `kill:${point}` } });
 }

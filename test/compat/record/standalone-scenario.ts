@@ -1,6 +1,6 @@
 /**
  * Brings a new standalone installation to the state that is recorded. Rollout #1 of each fleet installed 0.161.0, and
- * #2 brings 0.162.0 unless stated otherwise. No wait ends with time alone, because the recording ages.
+ * #2 brings 0.162.0 unless stated otherwise. No wait may expire, because the recording is used long afterward.
  *
  *   frozen       #2 and the first install of an enrolled host wait for a freeze
  *   follower     #2 waits for its promotion from `frozen`, which has not finished
@@ -67,7 +67,7 @@ const FLEETS: Record<string, Fleet> = {
   steady: { simulated: 1, others: [INSTALLED_HOST], change: {} },
 };
 
-/** The repository with its blueprint and policies, and no fleet yet. */
+/** Creates the repository with its blueprint and policies, but no fleets. */
 export async function createRepository(folder: string): Promise<DemoRepository> {
   const repository = await openDemoRepository(folder);
   await repository.commit("A blueprint and policies", async (work) => {

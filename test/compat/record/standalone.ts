@@ -58,7 +58,7 @@ export async function recordStandalone(): Promise<void> {
       onEnd,
     );
     await playStandaloneScenario(await connectTo(DATA_DIR, ports.server, onEnd), repository, onEnd);
-    await server.stop(); // before the hosts, as in an upgrade
+    await server.stop(); // stop the server before the hosts, as an upgrade does
   });
   await withClosers(async (onEnd) => {
     await startStandalone(DATA_DIR, ["--no-server"], onEnd);
@@ -81,7 +81,7 @@ async function prepareSettings(providerPort: number): Promise<void> {
   const authority = await openSigningAuthority(join(DATA_DIR, "authority"));
   await buildDemoMirror({ folder: join(DATA_DIR, "mirror"), authority });
   await writeYaml(join(DATA, "settings.yaml"), {
-    // The recording ages. Without this, its hosts would be forgotten before they reconnect.
+    // The recording is used long afterward. With the default, its hosts would be deleted before they reconnect.
     agents: { forgetAfter: "3650d" },
     analysis: { providers: [{ name: "metrics", url: `http://127.0.0.1:${providerPort}` }] },
     artifacts: { sourceBaseUrl: `file://${DATA_DIR}/mirror`, trustedRootFile: authority.trustedRootFile },

@@ -1,4 +1,4 @@
-/** Runs a command line as a user's script would, and keeps what such a script can depend on. */
+/** Runs a command line as a user's script would, and captures the parts of the result that a script can depend on. */
 import { execFile } from "node:child_process";
 import { programPath } from "../../../src/embedded/program.ts";
 import { myrctl } from "../../support/myrctl.ts";
@@ -6,12 +6,12 @@ import { fixturePath } from "./releases.ts";
 import { shapeBreaks, shapeOf, type Shape } from "./shape.ts";
 
 export type Answer = {
-  /** Words separated by spaces. `$DATA` is the data folder and `$EXAMPLES` holds the recorded examples. */
+  /** Words separated by spaces. `$DATA` is the data folder and `$EXAMPLES` contains the recorded examples. */
   command: string;
   exitCode: number;
-  /** If the command printed JSON. */
+  /** Set if the command printed JSON. */
   shape?: Shape;
-  /** Of `myrctl render` only: its bytes are a promise. */
+  /** Set only for `myrctl render`, whose output must stay byte-identical across releases. */
   output?: string;
 };
 /** `offline` needs only the unpacked data folder. `online` needs the running installation, and its order matters. */
@@ -38,7 +38,7 @@ export async function answerTo(
   };
 }
 
-/** For `toEqual`: the two are equal when the answer of today keeps what was recorded. */
+/** Returns two values for `toEqual`. They are equal if the current result is compatible with the recorded one. */
 export function comparable(recorded: Answer, now: Answer): { actual: object; expected: object } {
   const breaks = recorded.shape === undefined ? [] : now.shape ? shapeBreaks(recorded.shape, now.shape) : ["no JSON"];
   return {
@@ -58,13 +58,13 @@ function runProgram(program: string, args: string[], env: NodeJS.ProcessEnv): Pr
   });
 }
 
-/** One document, or the first of one per line. */
+/** Parses the text as one JSON document, or else parses its first line. Returns undefined if neither is JSON. */
 function jsonIn(text: string): unknown {
   for (const candidate of [text, text.split("\n")[0] ?? ""]) {
     try {
       return JSON.parse(candidate);
     } catch {
-      continue; // text for people
+      continue; // not JSON
     }
   }
   return undefined;

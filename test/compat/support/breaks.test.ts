@@ -1,4 +1,4 @@
-/** The comparisons notice each kind of break, and let additions pass. */
+/** The comparisons detect each kind of breaking change, and allow additions. */
 import { describe, expect, test } from "vitest";
 import { openApiBreaks, type OpenApi } from "./openapi-breaks.ts";
 import { schemaBreaks, type Schema } from "./schema-breaks.ts";
@@ -47,7 +47,7 @@ describe("schemas", () => {
     ],
     ["the same recursive schema", tree("a"), tree("a"), false, false],
     ["a renamed field behind a reference", tree("a"), tree("b"), true, true],
-  ])("%s", (_name, before, after, input, output) => {
+  ])("classifies %s for inputs and outputs", (_name, before, after, input, output) => {
     const breaks = (direction: "input" | "output"): boolean =>
       schemaBreaks(before, after, "", { direction, documents: { before, after } }).length > 0;
     expect({ input: breaks("input"), output: breaks("output") }).toEqual({ input, output });
@@ -72,7 +72,7 @@ describe("OpenAPI documents", () => {
     ["a body that becomes required", api({ requestBody: { content, required: true } }), 1],
     ["another status", api({ responses: { 201: { content } } }), 1],
     ["another media type", api({ responses: { 200: { content: { "text/plain": {} } } } }), 1],
-  ])("%s", (_name, after, count) => {
+  ])("counts the breaking changes for %s", (_name, after, count) => {
     expect(openApiBreaks(api({}), after)).toHaveLength(count);
   });
 });
@@ -86,7 +86,7 @@ describe("shapes", () => {
     ["a lost key with dots", { a: { "b.c": 1 } }, { a: {} }, 1],
     ["another type", { a: 1 }, { a: "1" }, 1],
     ["a list that is wrapped", [1], { items: [1] }, 1],
-  ])("%s", (_name, before, after, count) => {
+  ])("counts the breaking changes for %s", (_name, before, after, count) => {
     expect(shapeBreaks(shapeOf(before), shapeOf(after))).toHaveLength(count);
   });
 });

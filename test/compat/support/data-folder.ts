@@ -10,7 +10,7 @@ import { fixturePath } from "./releases.ts";
 
 export type Unpacked = { path: string; ports: Record<string, number>; remove(): Promise<void> };
 
-/** What stands in the recorded files for the paths of a machine. */
+/** The placeholders that replace machine-specific paths in the recorded files. */
 export function placeholders(dataDir: string): [placeholder: string, path: string][] {
   const [node = "", supervisor = ""] = demoSoftware(FIRST_VERSION).supervisor;
   return [
@@ -32,7 +32,7 @@ export async function rewriteSettings(dataDir: string, rewrite: (text: string) =
 export async function unpackDataFolder(release: string, archive = "data-folder.tar.gz"): Promise<Unpacked> {
   const path = await realpath(await mkdtemp(join(tmpdir(), "myriarch-compat-")));
   await promisify(execFile)("tar", ["-xpzf", fixturePath(release, archive), "--no-same-owner", "-C", path]);
-  await chmod(path, 0o711); // the database's account passes through
+  await chmod(path, 0o711); // PostgreSQL's user must be able to traverse it
   const recorded = JSON.parse(await readFile(join(path, "ports.json"), "utf8")) as Record<string, number>;
   const ports: Record<string, number> = {};
   for (const name of Object.keys(recorded)) ports[name] = await lowPort();

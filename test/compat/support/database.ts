@@ -1,10 +1,13 @@
-/** The recorded database. A dump stands in for the cluster's folder, which has 40 MB. */
+/** Restores the recorded database. It is stored as a dump, because the cluster's data folder is 40 MB. */
 import pg from "pg";
 import { openDataFolder } from "../../../src/embedded/data-folder.ts";
 import { startPostgres } from "../../../src/embedded/postgres.ts";
 import { readFixture } from "./releases.ts";
 
-/** Makes the data folder's cluster from the dump, and then runs the SQL of `afterward`. It runs until `stop`. */
+/**
+ * Creates a PostgreSQL cluster in `dataDir` from the dump, and then runs the SQL in `afterward`. The cluster runs until
+ * `stop` is called.
+ */
 export async function restoreDatabase(
   release: string,
   dataDir: string,

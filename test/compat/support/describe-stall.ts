@@ -1,4 +1,7 @@
-/** Where a rollout stands, in the database and in Temporal. The lines are short, because CI's summary cuts long ones. */
+/**
+ * Describes a stalled rollout's state in the database and in Temporal. Lines are short, because the CI summary
+ * truncates long ones.
+ */
 import type { Client } from "@temporalio/client";
 import type { Installation } from "./installation.ts";
 

@@ -9,7 +9,7 @@ import { lowPort } from "../../support/low-port.ts";
 
 /** The host on which `enroll` ran. Its first install waits for the end of a freeze. */
 export const WAITING_HOST = "enrolled-1";
-/** Has a copy of the same configuration, and got its first install from the release. */
+/** A host with a copy of `WAITING_HOST`'s configuration. The recorded release performed its first install. */
 export const INSTALLED_HOST = "installed-1";
 
 /** `hosts/NAME` in `folder` stands for the host's root directory. Its `etc` is copied from `enrolled` at each start. */
@@ -28,7 +28,7 @@ export async function startEnrolledHost(folder: string, name: string, serverUrl:
   await editYaml(updater, ["supervisor", "command"], [...software.supervisor, "--config", supervisor]);
   await editYaml(updater, ["supervisor", "stateReadInterval"], "2s");
   await editYaml(updater, ["update", "healthInterval"], "200ms");
-  // `enroll` removed this key for the current supervisor. The stand-in needs it, like an older one.
+  // `enroll` removed this key for the current supervisor. The fake supervisor needs it, as older ones do.
   await editYaml(supervisor, ["capabilities", "reports_remote_config"], true);
   await editYaml(supervisor, ["agent", "args"], software.collectorArgs);
   await editYaml(supervisor, ["agent", "description", "non_identifying_attributes", "host.name"], name);

@@ -25,15 +25,18 @@ export type Installation = { path: string; stage: Stage; temporal: Client; get: 
 export type OnEnd = (close: () => Promise<unknown>) => void;
 export type Agent = { uid: string; kind: string; hostName: string; version: string; connected: boolean };
 
-/** Resolves when every host is connected and Git was fetched. `onEnd` gets what to close, in reverse order. */
+/**
+ * Resolves when every host is connected and Git was fetched. The caller must run the cleanups passed to `onEnd` in
+ * reverse order.
+ */
 export async function startInstallation(release: string, onEnd: OnEnd): Promise<Installation> {
   const folder = await unpackDataFolder(release);
   onEnd(() => folder.remove());
   const { path } = folder;
   await (await restoreDatabase(release, path)).stop();
-  // The recording ages. Without this, its hosts would be forgotten before they reconnect.
+  // The recording may be old. With the default, its hosts would be deleted before they reconnect.
   process.env[variableOf("agents.forgetAfter")] = "3650d";
-  // Never the servers of whoever runs the tests.
+  // Never connect to the developer's own PostgreSQL or Temporal.
   for (const name of ["DATABASE_URL", "TEMPORAL_ADDRESS"]) delete process.env[name];
   const startedAt = new Date().toISOString();
   const stage = await openStage({ dataDir: path, log: () => undefined, simulated: SIMULATED_HOSTS });
@@ -58,7 +61,7 @@ export async function startInstallation(release: string, onEnd: OnEnd): Promise<
   return { path, stage, temporal: new Client({ connection }), get };
 }
 
-/** What the supervisor's recorded configuration reads from the environment. */
+/** The environment variables that the supervisor's recorded configuration reads. */
 export const hostEnvironment = async (dataDir: string): Promise<Record<string, string>> => ({
   MYRIARCH_ENROLLMENT_TOKEN: (await readFile(join(dataDir, "enrollment-token"), "utf8")).trim(),
 });
@@ -67,7 +70,7 @@ export const hostEnvironment = async (dataDir: string): Promise<Record<string, s
 export const quarantinedOn = async (dataDir: string, host: string): Promise<string[]> =>
   (await readdir(join(dataDir, "hosts", host, "updater"))).filter((name) => name.includes(".broken"));
 
-/** Plain HTTP: the generated client would follow a renamed route. */
+/** Uses plain `fetch`, because the generated client would hide a renamed route. */
 export const getFrom =
   ({ server, credentials }: Stage): Get =>
   async <T>(path: string) => {
@@ -84,7 +87,10 @@ export async function untilConnected(get: Get): Promise<void> {
   });
 }
 
-/** The bundle has our code only. It finds its version and its packages as the source did. */
+/**
+ * The bundle contains only our code. This recreates the source layout, where it finds `package.json` and
+ * `node_modules`.
+ */
 async function unpackUpdater(release: string, root: string): Promise<string> {
   await mkdir(join(root, "src", "bin"), { recursive: true });
   const version = release === "0.2.0" ? "0.1.0" : release; // the version that the release reports

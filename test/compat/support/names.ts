@@ -16,7 +16,7 @@ import { loadParsers } from "../../support/program-parsers.ts";
 
 export const AREAS = ["commands", "variables", "metrics", "temporal", "codes"] as const;
 export type Names = Record<(typeof AREAS)[number], string[]> & {
-  /** By command: what a caller must pass. This may only shrink. */
+  /** The required arguments and flags of each command. A new release may not add any. */
   required: Record<string, string[]>;
 };
 
@@ -72,7 +72,9 @@ const requiredBy = (command: Command): string[] => [
 const flagsIn = (path: string, usage: string): string[] =>
   Array.from(new Set(usage.match(/--[a-z][a-z-]+/g)), (flag) => `${path} ${flag}`);
 
-/** The page is generated from the registries of all programs. */
+/**
+ * Extracts metrics and labels from the metrics reference page, which is generated from the registries of all programs.
+ */
 const metricsIn = (page: string): string[] =>
   [...page.matchAll(/^\| `(\w+)` \| (\w+) \| ([^|]*)\|/gm)].flatMap(([, name, type, labels = ""]) => [
     `${name} ${type}`,

@@ -24,7 +24,7 @@ function operationBreaks(old: Operation, now: Operation, at: string, documents: 
   const input: Comparison = { direction: "input", documents };
   const needsBody = now.requestBody?.required === true && old.requestBody?.required !== true;
   return [
-    // generated clients name their methods by it
+    // Generated clients name their methods after `operationId`.
     ...(old.operationId === undefined || old.operationId === now.operationId ? [] : [`${at}: operationId changed`]),
     ...schemaBreaks(parametersOf(old), parametersOf(now), `${at} parameters`, input),
     ...(needsBody ? [`${at} body: is now required`] : []),

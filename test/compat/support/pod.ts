@@ -11,7 +11,7 @@ export const POD = "pod-1";
 /** A simulated host of the same fleet. It has left, and never returns. */
 export const DEPARTED_HOST = "departed-0001";
 
-/** Stands for the container's root directory. */
+/** The folder that acts as the container's root directory. */
 export const podRoot = (folder: string): string => join(folder, "hosts", POD);
 
 /** The pod's `etc` is copied at each start from `image-files`, which has the configuration of the release's image. */
@@ -38,7 +38,7 @@ export async function startPod(folder: string, serverUrl: string): Promise<Progr
   await editYaml(updater, ["update", "healthInterval"], "200ms");
   await editYaml(updater, ["update", "trustedRootFile"], join(folder, "authority/trusted_root.json"));
   await editYaml(supervisor, ["server", "tls"], { ca_file: caFile });
-  // The stand-in needs this key, like an older supervisor.
+  // The fake supervisor needs this key, as older supervisors do.
   await editYaml(supervisor, ["capabilities", "reports_remote_config"], true);
   await editYaml(supervisor, ["agent", "args"], software.collectorArgs);
   return startProgram({

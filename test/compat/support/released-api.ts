@@ -30,7 +30,7 @@ await app.close();
 await pool.end();`;
 
 type Input = { url: string; requests: InjectOptions[]; enrollmentTokens: string[] };
-/** `admitted`: IDs of the enrollment tokens that it accepts from an agent. */
+/** `admitted`: IDs of the enrollment tokens that the released server accepts from an agent. */
 type Output = { answers: { status: number; body: unknown }[]; admitted: string[] };
 
 export async function askReleasedApi(input: Input): Promise<Output> {

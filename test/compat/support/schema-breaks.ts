@@ -35,7 +35,7 @@ export type Comparison = {
 };
 type Walk = Comparison & { ancestors: readonly Schema[] };
 
-/** One line for each break. New optional inputs, new outputs and new enum values are no breaks. */
+/** Returns one line per breaking change. New optional inputs, new outputs and new enum values are not breaking. */
 export const schemaBreaks = (before: Schema, after: Schema, at: string, comparison: Comparison): string[] =>
   compare(before, after, at, { ...comparison, ancestors: [] });
 
@@ -100,7 +100,7 @@ function compareVariant(old: Schema, now: Schema, at: string, walk: Walk): strin
   return [...breaks, ...(walk.direction === "input" ? narrowed(old, now, at) : loosened(old, now, at))];
 }
 
-/** Only conditions that both schemas have. A new one usually belongs to a new field or value. */
+/** Compares only the `if` conditions that both schemas have. A new one usually belongs to a new field or value. */
 function compareConditions(old: Schema, now: Schema, at: string, walk: Walk): string[] {
   const conditionsOf = (schema: Schema): Schema[] => [schema, ...(schema.allOf ?? [])].filter((it) => it.if);
   return conditionsOf(old).flatMap((before) => {

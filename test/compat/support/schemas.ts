@@ -1,4 +1,4 @@
-/** The OpenAPI document and the JSON Schemas of this checkout, without the texts that people read. */
+/** The OpenAPI document and the JSON Schemas of this checkout, without descriptions, summaries and titles. */
 import { z } from "zod";
 import { describeApi } from "../../../scripts/describe-api.ts";
 import { schemaFiles } from "../../../src/cli/repo/schema.ts";
@@ -10,7 +10,7 @@ import type { Schema } from "./schema-breaks.ts";
 
 export type Schemas = {
   openapi: OpenApi;
-  /** Of the files that users write: configuration by program, and GitOps objects by kind. */
+  /** The schemas of the files that users write: configuration files by program, and GitOps objects by kind. */
   files: Record<string, Schema>;
 };
 
@@ -28,6 +28,6 @@ export async function readSchemas(): Promise<Schemas> {
   return { openapi: parse(await describeApi()) as OpenApi, files: Object.fromEntries(files) };
 }
 
-/** A field that is itself called `description` has a schema as its value, not a string, and stays. */
+/** Parses JSON and drops the `PROSE` strings. A property named `description` is kept, because its value is a schema. */
 const parse = (json: string): unknown =>
   JSON.parse(json, (key, value: unknown) => (PROSE.has(key) && typeof value === "string" ? undefined : value));

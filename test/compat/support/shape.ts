@@ -1,6 +1,6 @@
 /** The shape of a JSON value: its field names and types, without the values. */
 
-/** By path, such as `.items[].name`: the types seen there, in any element of a list. */
+/** Maps each path, such as `$.items[].name`, to the types seen there in any list element, joined by `|`. */
 export type Shape = Record<string, string>;
 
 export function shapeOf(value: unknown): Shape {
@@ -17,7 +17,7 @@ export function shapeOf(value: unknown): Shape {
 
 /**
  * The recorded fields that are gone or have another type. A null or an empty list matches anything: whether a value is
- * there can depend on the moment, and the OpenAPI comparison knows what may be null.
+ * present can depend on timing, and the OpenAPI comparison already checks nullability.
  */
 export function shapeBreaks(recorded: Shape, now: Shape): string[] {
   return Object.entries(recorded).flatMap(([path, types]) => {
@@ -31,7 +31,10 @@ export function shapeBreaks(recorded: Shape, now: Shape): string[] {
 
 const withoutNull = (types: string): string[] => types.split("|").filter((type) => type !== "null");
 
-/** Keys may contain dots, so the parent is the longest recorded path that this one continues. */
+/**
+ * Whether the parent of `path` is still an object. Keys may contain dots, so the parent is the longest recorded prefix
+ * of `path`.
+ */
 function isInObject(path: string, recorded: Shape, now: Shape): boolean {
   if (path.endsWith("[]")) return false;
   const ancestors = Object.keys(recorded).filter((it) => path.startsWith(`${it}.`) && recorded[it]?.includes("object"));

@@ -32,7 +32,7 @@ export type Standalone = {
   /** Connects `myrctl` to the installation. */
   env: NodeJS.ProcessEnv;
   get: Get;
-  /** Presents `secret` at a path of the server. A request with a body is a POST. */
+  /** Sends a request with `secret` as its bearer token. A request with a body is a POST. */
   request(route: string, secret: string, body?: object): Promise<Answered>;
 };
 
@@ -41,7 +41,7 @@ export async function startRecordedStandalone(release: string, onEnd: OnEnd): Pr
   const folder = await unpackDataFolder(release, "standalone.tar.gz");
   onEnd(() => folder.remove());
   const { path, ports } = folder;
-  // The recording ages, and a fleet keeps a host that has left for a year at most.
+  // Reset the departure times: the recording may be old, and a fleet keeps a departed host for at most a year.
   const afterward = isFormat3(release) ? "update public.departures set at = now()" : "";
   await (await restoreDatabase(release, join(path, "data"), "standalone.sql.gz", afterward)).stop();
   await startProvider(Number(ports["provider"]), 1, onEnd);
@@ -59,10 +59,10 @@ export async function startRecordedStandalone(release: string, onEnd: OnEnd): Pr
 }
 
 export async function startStandalone(path: string, flags: string[], onEnd: OnEnd): Promise<Child> {
-  // Never the servers of whoever runs the tests.
+  // Pass on only these variables, so that the developer's own servers are never used.
   const passed = /^(HOME|HOSTNAME|NODE_OPTIONS|XDG_CACHE_HOME|MYRIARCH_(CACHE|\w+_BIN))$/;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => passed.test(name)));
-  // It would create a context for whoever runs the tests.
+  // Otherwise `standalone` would add a context to the developer's own myrctl configuration.
   env["MYRIARCH_CONFIG"] = join(path, "myrctl.yaml");
   const command = [process.execPath, programPath("myriarchd"), "standalone", "--data", join(path, "data"), ...flags];
   const hasServer = !flags.includes("--no-server");

@@ -24,7 +24,7 @@ export function box(): Inputs & { folder: string; keepsLayers: boolean } {
   return JSON.parse(text) as ReturnType<typeof box>;
 }
 
-/** A new folder that other accounts can pass through. It is removed with the box. */
+/** Creates a folder that other users can traverse. It is removed with the box. */
 export async function boxFolder(name: string): Promise<string> {
   const folder = await mkdtemp(join(box().folder, `${name}-`));
   await chmod(folder, 0o755);
@@ -55,7 +55,7 @@ const settings = (folder: string, images: string): Record<string, string> => ({
   "resolv.conf": `nameserver ${ADDRESSES.resolver}\n`,
   "docker/config.json": "{}",
   "storage.conf": `[storage]\ndriver = "overlay"\ngraphroot = "${images}"\nrunroot = "/run/containers/storage"\n`,
-  // With runc and these limits, no hard limit has to be raised.
+  // With runc and these ulimits, podman need not raise a hard limit, which the box cannot do.
   "containers.conf": `[containers]
 log_driver = "k8s-file"
 pids_limit = 0
@@ -79,7 +79,7 @@ const COMMANDS = {
 
 type BoxOptions = {
   env?: NodeJS.ProcessEnv;
-  /** Saves time if one Dockerfile is built more than once. */
+  /** Caches image layers, which saves time if one Dockerfile is built more than once. */
   keepsLayers?: boolean;
   /** Kills everything in the box. */
   signal?: AbortSignal;

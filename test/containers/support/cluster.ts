@@ -12,7 +12,7 @@ import type { Pod } from "./pod-spec.ts";
 import { run, sh, succeeds, until } from "./shell.ts";
 
 const URL = "https://127.0.0.1:6443";
-/** The last has no zone, which is how a pod sees every node before Kubernetes 1.35. */
+/** The last node has no zone label. Before Kubernetes 1.35, no pod can see its node's zone. */
 export const NODES = [
   { name: "node-a.internal", address: "10.99.1.1", zone: "zone-a" },
   { name: "node-b.internal", address: "10.99.1.2", zone: "zone-b" },
@@ -23,7 +23,10 @@ type OnEvent = (object: unknown, type: string) => void;
 export type Client = {
   /** Throws unless the status is 2xx. */
   api<T>(path: string, method?: string, body?: object): Promise<T>;
-  /** Reports each object of a list, and then every change. The result stops that, and throws if it had ended before. */
+  /**
+   * Reports each object of a list, and then every change. The returned function stops the watch, and throws if the
+   * watch had already ended.
+   */
   watch(path: string, onEvent: OnEvent): Promise<() => Promise<void>>;
   /** The pods that are on a node and not being deleted. */
   pods(namespace: string, release?: string): Promise<Pod[]>;
@@ -81,7 +84,7 @@ kubectl config use-context box`,
 
 function readEvents({ body, url }: Response, onEvent: OnEvent): () => Promise<void> {
   const input = Readable.from(body ?? []);
-  const lines = createInterface({ input }).on("error", () => undefined); // the result reports it
+  const lines = createInterface({ input }).on("error", () => undefined); // the stop function reports it
   lines.on("line", (line) => {
     const { type, object } = JSON.parse(line) as { type: string; object: unknown };
     onEvent(object, type);

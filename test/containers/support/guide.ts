@@ -21,7 +21,7 @@ export const VALUES_FILES = {
   "agent-values.yaml": yamlOf("Install an agent on each node"),
 };
 
-/** The guide's command for this release. All but `agent` get the gateway's values. */
+/** The guide's install command for this Helm release. Every release except `agent` uses the gateway's values. */
 export const installCommand = (release: string): string =>
   release === "agent"
     ? guideStep("Install an agent on each node")

@@ -1,4 +1,4 @@
-/** What collectors in the box reach: a Myriarch server behind a private CA, and an OTLP backend. */
+/** The services that collectors in the box can reach: a Myriarch server behind a private CA, and an OTLP backend. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { z } from "zod";
@@ -17,7 +17,7 @@ type Repository = Awaited<ReturnType<typeof openDemoRepository>>;
 export type Site = {
   /** The operator's folder. It has `deploy`, `ca.crt` and `trusted_root.json`; `../collectors` is the fleet repository. */
   cwd: string;
-  /** Signs myrctl in. */
+  /** The environment variables that authenticate myrctl. */
   env: Record<string, string>;
   backendCertificate: string;
   exports: Export[];
@@ -30,7 +30,7 @@ export type Site = {
   /** Runs `action` while the server is stopped and its address refuses connections. */
   duringOutage(action: () => Promise<unknown>): Promise<void>;
 };
-/** Takes what must be stopped, in the order of starting. */
+/** Registers a cleanup function. Cleanups run in reverse order. */
 export type OnEnd = (stop: () => Promise<unknown>) => void;
 
 export async function openSite(onEnd: OnEnd): Promise<Site> {
@@ -85,7 +85,7 @@ cp fleet.crt clone/ca.crt; install -m 644 "${trustedRootFile}" clone/trusted_roo
   };
 }
 
-/** Commits take turns, because concurrent tests share the repository. */
+/** Serializes commits, because concurrent tests share the repository. */
 function committer(repository: Repository, api: <T>(path: string, method?: string) => Promise<T>): Site["commit"] {
   const apply: Site["commit"] = async (files) => {
     const commit = await repository.commit("Change the fleets", (work) => writeFiles(work, files));

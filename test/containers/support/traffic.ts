@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { until } from "./shell.ts";
 import type { Site } from "./site.ts";
 
-/** Whether the collector accepted the records. */
+/** Resolves with whether the collector accepted the records. */
 export function sendLogs(address: string | undefined, text = "a line", count = 1): Promise<boolean> {
   const logRecords = Array.from({ length: count }, () => ({ body: { stringValue: text } }));
   return fetch(`http://${address}:4318/v1/logs`, {

@@ -26,7 +26,7 @@ export async function openControlNode(hosts: readonly Host[], common: object): P
     HOME: home,
     LANG: "C.UTF-8",
     PATH: `${join(home, "bin")}${delimiter}${process.env["PATH"]}`,
-    // A persistent connection would outlive the test. The other two save CPU.
+    // A persistent SSH connection would outlive the test. Pipelining and the config file reduce CPU use.
     ANSIBLE_SSH_ARGS: "-o ControlMaster=no",
     ANSIBLE_PIPELINING: "true",
     ANSIBLE_CONFIG: join(home, "ansible.cfg"),

@@ -1,4 +1,4 @@
-/** A managed host in its own fleet: where most scenarios begin. */
+/** Sets up a managed host in its own fleet, the starting point of most host tests. */
 import type { TestContext } from "vitest";
 import { parseDocument } from "yaml";
 import { stepOf } from "../../support/page-steps.ts";
@@ -13,7 +13,7 @@ const SUPERVISOR_CONFIG = "/etc/opampsupervisor/config.yaml";
 /** Values by their dotted path in a YAML file, such as `{ "update.healthTimeout": "20s" }`. */
 export type Settings = Readonly<Record<string, unknown>>;
 
-/** For scenarios that are not about these waits. */
+/** Shorter health and apply timings, for tests that do not depend on the defaults. */
 const SHORT_WAITS = {
   updater: { "update.healthInterval": "1s", "update.healthSuccesses": 3 },
   supervisor: { "agent.config_apply_timeout": "3s" },
@@ -57,7 +57,10 @@ export async function connectedHost(test: TestContext, name: string, options: En
   return host;
 }
 
-/** A host as enrollment leaves it. Its fleet may exist already, because no restart interrupts its first install. */
+/**
+ * An enrolled host with default settings. Its fleet may already exist: unlike `connectedHost`, this does not restart
+ * the updater, which could interrupt the first install.
+ */
 export async function defaultHost(test: TestContext, name: string): Promise<Host> {
   const host = await bootHost(test, name);
   await enroll(host);
@@ -83,8 +86,9 @@ export async function editSettings(host: Host, file: string, settings: Settings)
 }
 
 /**
- * Enrolls by the last command of the docs; enrollment.test.ts runs all of them. Here dpkg installs the packages, because
- * apt-get would first compute four checksums of each. Our releases are signed by a test authority, whose root is put in place.
+ * Enrolls with the last of the documented commands; enrollment.test.ts runs all of them. Here dpkg installs the
+ * packages, because apt-get would first compute four checksums of each. Our releases are signed by a test authority, so
+ * its trusted root is installed first.
  */
 async function enroll(host: Host): Promise<void> {
   const { token } = await api<{ token: string }>("/tokens/enrollment", "POST", { name: host.name });

@@ -11,13 +11,13 @@ export type Rollout = z.output<typeof rolloutDetail>;
 export type Target = z.output<typeof targetPage>["items"][number];
 export type Outcome = { rollout: Rollout; target: Target | undefined };
 
-/** What a commit leaves out stays as the previous one had it. */
+/** The fleet's desired state. An omitted field keeps its value from the previous commit. */
 export type Desired = {
-  /** Absent in every commit: the fleet manages configuration only. */
+  /** If no commit sets a version, the fleet manages only the configuration. */
   version?: string;
-  /** The collector configuration; at first `collectorConfig()`. */
+  /** The collector configuration. Defaults to `collectorConfig()`. */
   config?: object;
-  /** Laid over the `spec` of the blueprint, of the rollout policy and of the fleet. */
+  /** These three override top-level keys in the `spec` of the blueprint, the rollout policy and the fleet. */
   blueprint?: object;
   policy?: object;
   fleet?: object;
@@ -33,7 +33,7 @@ export type Fleet = {
   outcome(n: number): Promise<Outcome>;
   /** `startRollout`, then `outcome`. */
   rollOut(desired: Desired): Promise<Outcome>;
-  /** Retries or rolls back a rollout that has ended or paused, and waits for its next outcome. */
+  /** Sends a control to a rollout that has ended or paused, and waits for its next outcome. */
   control(rollout: Rollout, action: "resume" | "retry" | "rollback"): Promise<Outcome>;
 };
 
@@ -67,7 +67,7 @@ export function filesOf(name: string, { version, config, blueprint, policy, flee
   };
 }
 
-/** Commits nothing yet. */
+/** Returns a handle for the fleet. The fleet is created by its first `commit`. */
 export function openFleet(name: string): Fleet {
   let desired: Desired = { config: collectorConfig() };
   const commit: Fleet["commit"] = async (change) => {

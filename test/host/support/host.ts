@@ -11,14 +11,15 @@ import { SUPERVISOR_VERSIONS } from "./releases.ts";
 import { agentOf, api, until, type Agent, type Explanation } from "./server.ts";
 import { site } from "./site.ts";
 
-/** Where every package and collector binary (`otelcol-VERSION`) is in a host. */
+/** The folder inside each host that contains all packages and collector binaries (`otelcol-VERSION`). */
 export const DOWNLOADS = "/srv/downloads";
 const CA_BUNDLE = "etc/ssl/certs/ca-certificates.crt";
 const MASKED = ["apt-daily.timer", "apt-daily-upgrade.timer", "systemd-timesyncd.service", "console-getty.service"];
 /**
- * A dozen hosts share two cores, but the supervisor fails a configuration if the collector needs more than seconds to
- * start. Where Linux shares the CPU by session, only the session's nice value counts. A separate unit sets it: with
- * ExecStartPost, `systemctl start` would fail for a supervisor that exits at once, which it does not on a real host.
+ * Raises the supervisor's CPU priority. A dozen hosts share two cores, and the supervisor fails a configuration if the
+ * collector takes more than a few seconds to start. With Linux autogroups, only the session's nice value counts. A
+ * separate unit sets it, because ExecStartPost would make `systemctl start` fail for a supervisor that exits at once,
+ * unlike on a real host.
  */
 const CPU_SHARE = {
   "usr/local/lib/systemd/system/opampsupervisor.service.d/10-cpu-share.conf": `[Unit]
@@ -38,11 +39,17 @@ ExecStart=-/bin/sh -c 'echo -15 >/proc/$$(systemctl show --value -p MainPID opam
 };
 
 export type HostOptions = {
-  /** Which supervisor package lies in /root, beside ours, `trusted_root.json` and `ca.crt`. Default: current. */
+  /**
+   * Which supervisor package is in /root, next to the updater package, `trusted_root.json` and `ca.crt`. Default:
+   * current.
+   */
   supervisor?: Generation;
   /** Whether the system CA store has the CA of server and backend. Default: true. */
   trustsCa?: boolean;
-  /** The host reaches this port of our loopback as `localhost`, in place of the shared server. TLS ends there. */
+  /**
+   * The loopback port of a test's own server, which the host reaches as `localhost` instead of the shared server. That
+   * server terminates TLS.
+   */
   ownServerPort?: number;
   /** The backend answers 401 without this bearer token, and keeps only the exports that have it. */
   backendToken?: string;
@@ -55,14 +62,14 @@ export type Host = Omit<Machine, "stop"> & {
   /** Like `exec`, but throws unless the script succeeds; resolves with its trimmed standard output. */
   run(script: string, input?: string): Promise<string>;
   write(path: string, text: string): Promise<void>;
-  /** Of these units, or of all, over all boots. */
+  /** Returns the journal of these units across all boots, or the whole journal if no unit is given. */
   journal(...units: string[]): Promise<string>;
   /** What the host has sent to the OTLP backend. */
   exports: Export[];
-  /** The server's view. Each waits until the server knows the agent and `fits` holds. */
+  /** These wait until the server knows the agent and `fits` returns true, and then return the server's view of it. */
   collector(fits?: (agent: Agent) => boolean): Promise<Agent>;
   updater(fits?: (agent: Agent) => boolean): Promise<Agent>;
-  /** About the collector, or about the updater while the host has no collector. */
+  /** Waits for a matching explanation of the collector, or of the updater while the host has no collector. */
   explain(fits?: (explanation: Explanation) => boolean): Promise<Explanation>;
   /** Sends one log record to port 4318 and resolves with the export in which the backend got it. */
   deliverLog(text?: string): Promise<Export>;
@@ -104,7 +111,7 @@ async function customize(root: string, name: string, options: HostOptions): Prom
     "etc/machine-id": `${randomUUID().replaceAll("-", "")}\n`,
     "etc/dpkg/dpkg.cfg.d/no-sync": "force-unsafe-io\n",
     ...CPU_SHARE,
-    // The result of update-ca-certificates, without its seconds of CPU.
+    // Write what update-ca-certificates would produce, because running it costs seconds of CPU.
     ...(trustsCa && {
       "usr/local/share/ca-certificates/test.crt": ca,
       [CA_BUNDLE]: (await readFile(join(rootFs, CA_BUNDLE), "utf8")) + ca,
@@ -164,7 +171,7 @@ function hostOn(machine: Machine, name: string, exports: Export[]): Host {
   };
 }
 
-/** One short line per field, the telling ones first: the summary of a CI run keeps only the first lines. */
+/** One short line per field, the most useful ones first, because the summary of a CI run keeps only the first lines. */
 function describeLast(last: unknown): string {
   const fields = new Map(Object.entries(last ?? {}));
   const names = new Set([...TELLING.filter((name) => fields.has(name)), ...fields.keys()]);

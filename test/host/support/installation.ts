@@ -35,7 +35,7 @@ type WithoutServer = (action: () => Promise<unknown>) => Promise<void>;
 export const startInstallation = async (...args: Parameters<typeof openInstallation>): Promise<Installation> =>
   (await openInstallation(...args)).installation;
 
-/** `onEnd` is given what must be stopped, in the order of starting. */
+/** Passes a cleanup function to `onEnd` for each part that it starts. The caller must run them in reverse order. */
 export async function openInstallation(
   dataDir: string,
   releases: Prepared["releases"],

@@ -14,11 +14,11 @@ export type Result = { code: number | null; stdout: string; stderr: string };
 export type Machine = {
   /** Runs a script as root in /root. The script ends at its first failing command. */
   exec(script: string, input?: string): Promise<Result>;
-  /** `systemctl reboot`; resolves when the next boot takes commands. */
+  /** `systemctl reboot`; resolves when the machine accepts commands again. */
   reboot(): Promise<void>;
   /** Kills every process at once and boots again. Unlike a power cut, this loses no written data. */
   crash(): Promise<void>;
-  /** Of its init process, as seen from outside. */
+  /** The PID of the machine's init process, as seen from outside. */
   pid(): string;
   stop(): Promise<void>;
 };
@@ -26,10 +26,10 @@ export type Machine = {
 export type MachineOptions = {
   name: string;
   rootFs: string;
-  /** Its subfolder `upper` holds what differs from `rootFs`. */
+  /** The machine's folder. Its subfolder `upper` is the overlay with the changes to `rootFs`. */
   folder: string;
   cgroup: string;
-  /** Read-only mounts: from the path inside to the one outside. */
+  /** Read-only bind mounts. Keys are paths inside the machine, and values are paths outside. */
   mounts: Readonly<Record<string, string>>;
 };
 
@@ -88,7 +88,7 @@ async function start({ name, rootFs, folder, cgroup, mounts }: MachineOptions): 
     const pid = await eventually(`${name} boots`, async () => {
       if (child.exit() !== undefined) throw new Error(`${name} did not boot:\n${logTail(child)}`);
       const [init = ""] = existsSync(procs) ? readFileSync(procs, "utf8").split("\n") : [];
-      // The bus's socket appears just before basic.target. Until then, a probe starts no process.
+      // The D-Bus socket appears just before basic.target. Checking it first avoids a process for each probe.
       if (init === "" || !existsSync(`/proc/${init}/root/run/dbus/system_bus_socket`)) return false;
       return (await execIn(init, "systemctl is-active basic.target")).code === 0 && init;
     });

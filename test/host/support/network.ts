@@ -1,6 +1,7 @@
 /**
- * All that a host can reach. It has a loopback interface only; the two names of the docs resolve to addresses on it, where
- * systemd passes connections on to Unix sockets of the test. TLS ends here, with a certificate of a private CA.
+ * The network of a test host, which has only a loopback interface. The two host names from the docs resolve to loopback
+ * addresses, and systemd forwards their connections to the test's Unix sockets. The test terminates TLS with a
+ * certificate from a private CA.
  */
 import { once } from "node:events";
 import { createServer as createHttpsServer } from "node:https";
@@ -65,7 +66,7 @@ export async function openNetwork(
 
 export function createProxy(serverUrl: string, tls: Issued, ownServerPort?: number): Server {
   const { hostname, port } = new URL(serverUrl);
-  // A host that is killed resets its connections; that is no error of the test.
+  // Ignore pipeline errors: a killed host resets its connections.
   const forward = (client: Socket) =>
     pipeline(client, connect(ownServerPort ?? Number(port), hostname), client, () => {});
   return ownServerPort === undefined ? createTlsServer(tls, forward) : createServer(forward);

@@ -9,7 +9,7 @@ import { send } from "./traffic.ts";
 
 export const ENROLL = `myriarch-updater enroll --server ${PUBLIC_URL} --token-file token --trusted-root trusted_root.json`;
 export const OWN_UNIT = "otel@edge.service";
-/** Has the characters that `systemctl show` escapes. */
+/** A token with the characters that `systemctl show` escapes. */
 export const OWN_TOKEN = 'o w$n "token"';
 
 export const withToken = (token: string): object =>
@@ -31,7 +31,10 @@ export const giveToken = async (host: Host): Promise<void> =>
     (await api<{ token: string }>("/tokens/enrollment", "POST", { name: host.name })).token,
   );
 
-/** A second file that reports to our server, as on a watched host. Its token is not valid, so it lists no host. */
+/**
+ * A second collector configuration that reports to our server, as on a watched host. Its token is invalid, so the
+ * server lists no host for it.
+ */
 const WATCH = {
   extensions: {
     opamp: {
@@ -86,7 +89,7 @@ find $paths ! -type d -printf '%p %m %u %T@ %l\\n' | sort
 find $paths -type f -exec sha256sum {} + | sort
 systemctl show -p ActiveState,UnitFileState,DropInPaths ${OWN_UNIT}`);
 
-/** Such as `active enabled`, for each unit. */
+/** Returns the active and enabled state of each unit, such as `active enabled`. */
 export const statesOf = (host: Host, ...units: string[]): Promise<string[]> =>
   Promise.all(units.map((unit) => host.run(`echo $(systemctl is-active ${unit}) $(systemctl is-enabled ${unit})`)));
 

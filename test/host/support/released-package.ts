@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { cached } from "../../support/cache.ts";
 import { CLONE } from "../../support/page-steps.ts";
 
-/** Its package.json still says 0.1.0, and so does the package. */
+/** The commit of release 0.2.0. Its package.json still has version 0.1.0, and so does the built package. */
 const COMMIT = "199e3118";
 const BUILD = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 git archive ${COMMIT} | tar -x -C "$work"

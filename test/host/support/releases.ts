@@ -5,13 +5,13 @@ export const DISTRIBUTION = "otelcol-contrib";
 
 export const SUPERVISOR_VERSIONS: Readonly<Record<Generation, string>> = { old: "0.149.0", current: "0.164.1" };
 
-/** The current supervisor cannot run this one. */
+/** A release that the current supervisor cannot run. */
 export const OLD = "0.149.0";
 /** Three good releases. The first two are those of examples/starter and docs/tutorial.md. */
 export const FIRST = "0.161.0";
 export const SECOND = "0.162.0";
 export const THIRD = "0.164.1";
-/** With a configuration that uses the other's processor, each of these two accepts only its own. */
+/** These two releases each lack one processor, so that tests can give each a configuration that the other rejects. */
 export const WITHOUT_LIMITER = "0.165.0";
 export const WITHOUT_RESOURCE = "0.166.0";
 /** Passes preflight only with a configuration that lacks the resource processor, then exits after 1.5 s. */

@@ -51,7 +51,7 @@ export async function agentOf(hostName: string, kind: "collector" | "updater"): 
   return uid === undefined ? undefined : await api<Agent>(`/agents/${uid}`);
 }
 
-/** Pushes these files and resolves when the server has applied the commit. Tests take turns. */
+/** Pushes these files and resolves when the server has applied the commit. A lock serializes concurrent tests. */
 export async function commitFiles(message: string, files: Readonly<Record<string, string>>): Promise<string> {
   const { gitFolder } = site().installation;
   const held = await lock(`${gitFolder}.lock`, message);

@@ -26,7 +26,7 @@ export type Site = {
 
 declare module "vitest" {
   interface ProvidedContext {
-    /** Null where no host can boot. */
+    /** Null if this machine cannot boot test hosts. */
     site: Site | null;
   }
 }
@@ -69,7 +69,7 @@ async function openSite(onEnd: (end: () => Promise<unknown>) => void): Promise<S
   const downloads = join(folder, "downloads");
   await mkdir(folder);
   onEnd(() => removeRun(name));
-  await chmod(folder, 0o711); // the database's account passes through
+  await chmod(folder, 0o711); // PostgreSQL's user must be able to traverse it
   await mkdir(downloads);
 
   const { rootFs, packages, releases } = await prepare();
@@ -93,7 +93,7 @@ async function removeRun(name: string): Promise<void> {
   await rm(join(tmpdir(), name), { recursive: true, force: true });
 }
 
-/** The hosts and servers of a killed run ended with it, but its files and control groups stayed. */
+/** Removes the files and cgroups that killed test runs left behind. Their hosts and servers died with them. */
 async function removeKilledRuns(): Promise<void> {
   for (const name of await readdir(tmpdir())) {
     const pid = Number(new RegExp(`^${PREFIX}(\\d+)$`).exec(name)?.[1]);

@@ -11,14 +11,14 @@ import { cached } from "../../support/cache.ts";
 
 type Package = {
   name: string;
-  /** The variable of the environment file that holds the command line. */
+  /** The variable of the environment file that contains the command line. */
   optionsVariable: string;
   unit: { more?: string; service?: string };
   /** Further conffiles in /etc/NAME. */
   conffiles: Record<string, string>;
 };
 
-/** It ships no config.yaml, so its unit is enabled but does not start. */
+/** The supervisor package ships no config.yaml, so its unit is enabled but does not start. */
 export const SUPERVISOR_PACKAGE: Package = {
   name: "opampsupervisor",
   optionsVariable: "OPAMP_OPTIONS",
@@ -115,7 +115,7 @@ Description: test stand-in for the upstream package
 `,
     "DEBIAN/conffiles": etc.map(([path]) => `/${path}\n`).join(""),
     "DEBIAN/preinst": `#!/bin/sh\nid ${name} >/dev/null 2>&1 || useradd -r -U -M -s /sbin/nologin ${name}\n`,
-    // As upstream's, these two run on upgrades too, and only the last command decides whether they fail.
+    // Like upstream's, postinst and prerm also run on upgrades, and only their last command sets the exit code.
     "DEBIAN/postinst": `\
 #!/bin/sh
 systemctl daemon-reload

@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => api.close());
 
-/** Nothing with these names exists: who may gets 404, or is told what the request lacks. */
+/** Path parameters that match no object, so an authorized caller gets a 404 or a validation error. */
 const VALUES: Record<string, string> = {
   uid: "0190a000-0000-7000-8000-0000000000ff",
   id: "0190a000-0000-7000-8000-0000000000ff",
@@ -67,12 +67,12 @@ describe("the access table", () => {
   });
 });
 
-describe.each(CALLS)("%s", (call) => {
-  it.each(CALLER_ROLES)("asked by %s [G10][P6]", async (caller) => {
+describe.each(CALLS)("the route %s", (call) => {
+  it.each(CALLER_ROLES)("allows or refuses a call by %s as the access table specifies [G10][P6]", async (caller) => {
     const before = await refusals();
     const { status, code } = await ask(call, caller);
     const noted = (await refusals()) - before;
-    // no repository is there to read
+    // This test has no Git repository, so `sync_failed` is expected.
     if (code !== "sync_failed") expect(status, `${status} ${code}`).toBeLessThan(500);
     // An upload has too many chunks to audit. A preview, a snippet and one's own session change nothing.
     const isChange = !/^(GET|HEAD) |\/uploads\/\{id\}\/\{file\}|preview|watch-snippet|session$|webhook/.test(call);

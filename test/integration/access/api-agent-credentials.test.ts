@@ -112,7 +112,7 @@ describe("the successor of an enrollment token", () => {
     ["that ends at no time", "OLD", { endsAt: "tomorrow" }, "admin", 400, "invalid_request"],
     ["asked for by a viewer", "OLD", {}, "viewer", 403, "forbidden"],
     ["asked for by an operator", "OLD", {}, "operator", 403, "forbidden"],
-  ] as const)("%s is refused, and nothing is made", async (what, id, body, role, status, code) => {
+  ] as const)("%s is refused, and no token is created", async (what, id, body, role, status, code) => {
     const name = `refused${what.length}${status}`;
     const old = await enroll(name);
     await enroll("taken");
@@ -147,7 +147,7 @@ describe("the successor of an enrollment token", () => {
     ]);
   });
 
-  it("is alone on the standard output of myrctl", async () => {
+  it("is the only thing that myrctl prints to standard output", async () => {
     const old = await enroll("cli");
     const made = await run("tokens", "rotate", "cli", "--name", "cli-next", "--ends-at", "2030-01-01T00:00:00Z");
     expect(made).toMatchObject({ code: 0, out: expect.stringMatching(/^myr_enroll_[\w-]{43}\n$/) });
@@ -179,7 +179,7 @@ describe("the successor of an enrollment token", () => {
 
 type ClientTls = { tls: { ca: string; cert?: string; key?: string } };
 
-/** An agent over TLS, as a token's (empty: none) or a certificate's. */
+/** Starts an agent over TLS. It authenticates with `token`, or only with its client certificate if `token` is empty. */
 function startTls(token: string, host: string, { tls }: ClientTls, uid = newUid()) {
   const state = collector(host);
   const client = createAgentClient({
@@ -202,7 +202,7 @@ describe("the certificates of a subject", () => {
   const deny = (subject: string, more: object = { reason: "stolen" }, role: "viewer" | "admin" = "admin") =>
     ask("POST", "/tokens/certificates", { subject, ...more }, role);
 
-  it("are denied with a reason: the connection ends, and comes back when they are allowed", async () => {
+  it("can be denied with a reason, which disconnects the agent until they are allowed again", async () => {
     const { cert, key } = await authority.issue({ commonName: "host/1" });
     const agent = startTls("", "host-1", { tls: { ca: authority.ca, cert, key } });
     await online(agent.instanceUid);
@@ -223,8 +223,8 @@ describe("the certificates of a subject", () => {
 
   it.each([
     ["without a reason", "x", {}, "admin", 400, "invalid_request"],
-    ["with an empty one", "x", { reason: "" }, "admin", 400, "invalid_request"],
-    ["of nobody", "", { reason: "x" }, "admin", 400, "invalid_request"],
+    ["with an empty reason", "x", { reason: "" }, "admin", 400, "invalid_request"],
+    ["for an empty subject", "", { reason: "x" }, "admin", 400, "invalid_request"],
     ["by a viewer", "x", { reason: "x" }, "viewer", 403, "forbidden"],
   ] as const)("are not denied %s", async (_, subject, more, role, status, code) => {
     expect(await deny(subject, more, role)).toMatchObject({ status, body: { code } });
@@ -235,7 +235,7 @@ describe("the certificates of a subject", () => {
     expect((await ask("DELETE", "/tokens/certificates/x", undefined, "viewer")).status).toBe(403);
   });
 
-  it("cannot reverse a line of myrctl with their text, and JSON keeps it", async () => {
+  it("have bidirectional control characters replaced in myrctl's text output, but not in its JSON", async () => {
     const subject = "a\u202eb\u2067";
     expect((await run("tokens", "deny-certificate", subject, "--reason", "שלום")).out).toContain("a\uFFFDb\uFFFD:");
     expect((await run("tokens", "certificates")).out).toMatch(/^a\uFFFDb\uFFFD {5}\d.* שלום$/m);

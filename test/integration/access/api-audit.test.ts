@@ -58,7 +58,7 @@ describe("the audit chain", () => {
       "update audit set hash = sha256('x') where seq = 3",
       { seq: "3", because: "changed" },
     ],
-  ])("shows %s [V31]", async (_what, sql, firstBad) => {
+  ])("fails verification with %s [V31]", async (_what, sql, firstBad) => {
     await spoil(sql);
     expect(await verify()).toMatchObject({ ok: false, firstBad });
   });
@@ -76,13 +76,13 @@ describe("the audit chain", () => {
   });
 });
 
-describe("the token that acted", () => {
+describe("the API token of an audited request", () => {
   const get = (path: string) => api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer });
   const post = (path: string, headers: Record<string, string>, payload: object = {}) =>
     api.app.inject({ method: "POST", url: `/api/v1${path}`, headers, payload });
   const create = () => createToken(api, "api", { name: "laptop", role: "operator", owner: "ana" });
 
-  it("is named for changes and refusals, also through a session", async () => {
+  it("is recorded for changes and refusals, also when it is used through a session", async () => {
     const { id, headers } = await create();
     for (const as of [headers, await sessionOf(api, headers)]) {
       await post("/freezes", as, { reason: "incident" });
@@ -97,11 +97,11 @@ describe("the token that acted", () => {
     expect((await get("/audit?principal=p1")).json()).toMatchObject({ items: [{ token: null }] });
   });
 
-  it("does not let its session open another one", async () => {
+  it("does not let its session open another session", async () => {
     expect((await post("/session", await sessionOf(api, (await create()).headers))).statusCode).toBe(400);
   });
 
-  it("is covered by the hash, which the released fields of the export reproduce", async () => {
+  it("is covered by the hash, which can be recomputed from the export's existing fields", async () => {
     const { id, headers } = await create();
     await post("/freezes", headers, { reason: "incident" });
     const last = (await get("/audit/export")).body.trim().split("\n").at(-1) ?? "";

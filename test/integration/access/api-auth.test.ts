@@ -22,7 +22,7 @@ const audits = async (where: string) =>
       `select principal, action, object, outcome, code, detail from audit where ${where} order by seq`,
     )
   ).rows;
-/** Each test from an address of its own: the limit of refusals is per address. */
+/** Gives requests different client addresses, because failed authentication is rate limited per address. */
 let host = 0;
 const from = () => ({ remoteAddress: `10.0.0.${++host}` });
 
@@ -54,12 +54,12 @@ describe("without a credential", () => {
     ["POST", "/api/v1/guarded-by-default", 401],
     ["GET", "/api/v1/no-such-route", 401],
     ["GET", "/api/other", 401],
-  ] as const)("%s %s is %i", async (method, url, status) => {
+  ] as const)("%s %s returns %i", async (method, url, status) => {
     const answer = await api.app.inject({ method, url, ...from() });
     expect(answer.statusCode).toBe(status);
     if (status === 401) expect(answer.json()).toMatchObject({ code: "unauthenticated" });
   });
-  it("nothing is audited: browsers ask before they sign in", async () => {
+  it("refusals are not audited, because browsers send requests before they sign in", async () => {
     expect(await audits("outcome = 'refused'")).toEqual([]);
   });
 });
@@ -80,7 +80,7 @@ describe("roles", () => {
   ] as const;
   const order = ["viewer", "operator", "admin"] as const;
   it.each(calls.flatMap(([method, url, need]) => order.map((have) => ({ method, url, need, have }))))(
-    "$method $url needs $need, asked by $have",
+    "$method $url requires the role $need when called by $have",
     async ({ method, url, need, have }) => {
       const answer = await api.app.inject({ method, url, headers: api.as[have], ...from() });
       const may = order.indexOf(have) >= order.indexOf(need);
@@ -135,7 +135,7 @@ describe("an API token", () => {
     api.clock.now = new Date(start.getTime() + 1_001);
     expect((await ask(`Bearer ${made?.token}`)).statusCode).toBe(401);
   });
-  it("is refused with 429 after too many wrong ones from one address, which are not audited any more", async () => {
+  it("that is invalid gets 429 and no audit entry after too many failures from one address", async () => {
     const address = from();
     const codes: number[] = [];
     for (let i = 0; i < 25; i++) codes.push((await ask(`Bearer wrong-${i}`, address)).statusCode);
@@ -190,7 +190,7 @@ describe("tokens over the API", () => {
     [{ name: "x", role: "root" }],
     [{ name: "x", role: "viewer", expiresAt: "tomorrow" }],
     [{ name: "x", role: "viewer", isAdmin: true }],
-  ])("are refused when asked for as %j", async (payload) => {
+  ])("are not created for the invalid request %j", async (payload) => {
     const answer = await api.app.inject({ method: "POST", url: "/api/v1/tokens/api", headers: api.as.admin, payload });
     expect(answer.json()).toMatchObject({ status: 400, code: "invalid_request", issues: [expect.anything()] });
   });
@@ -248,7 +248,7 @@ describe("a login link", () => {
   it.each([
     ["from another machine", { remoteAddress: "192.0.2.7" }, {}],
     ["through a proxy on this machine", { remoteAddress: "127.0.0.1" }, { "x-forwarded-for": "192.0.2.7" }],
-    ["through a proxy that says so otherwise", { remoteAddress: "127.0.0.1" }, { forwarded: "for=192.0.2.7" }],
+    ["through a proxy that sets the Forwarded header", { remoteAddress: "127.0.0.1" }, { forwarded: "for=192.0.2.7" }],
   ])("is refused %s with advice, and stays valid", async (_what, address, headers) => {
     const secret = await link();
     const answer = await api.app.inject({ url: `/login?link=${secret}`, headers, ...address });
@@ -263,7 +263,7 @@ describe("a login link", () => {
     expect(look.statusCode).toBe(404);
     expect((await login(secret)).statusCode).toBe(303);
   });
-  it("can be ended", async () => {
+  it("gives a session that can be ended", async () => {
     const cookie = cookieOf(await login(await link()));
     const headers = { cookie, "sec-fetch-site": "same-origin" };
     expect((await api.app.inject({ method: "DELETE", url: "/api/v1/session", headers })).statusCode).toBe(204);
@@ -295,8 +295,8 @@ describe("a session opened with an API token", () => {
   });
 });
 
-describe("the page", () => {
-  it("comes with a policy that allows nothing inline and nothing from elsewhere", async () => {
+describe("the web UI's page", () => {
+  it("has a Content Security Policy that forbids inline and third-party content", async () => {
     const { headers } = await api.app.inject("/");
     const policy = String(headers["content-security-policy"]);
     expect(policy).toContain("default-src 'none'");
@@ -306,10 +306,10 @@ describe("the page", () => {
   });
 });
 
-describe("ready", () => {
+describe("the readiness endpoint", () => {
   it("needs no credential, and is only degraded without Temporal", async () => {
     api.temporalReachable(false);
-    // The database has two seconds to answer each time.
+    // Poll, because each readiness check gives the database only two seconds.
     await expect
       .poll(() => api.app.inject("/readyz").then((answer) => [answer.statusCode, answer.json()]))
       .toEqual([
@@ -330,7 +330,7 @@ describe("errors", () => {
       413,
       "payload_too_large",
     ],
-  ])("of the body are problems: %j", async (headers, payload, status, code) => {
+  ])("in the request body return a problem response (headers %j)", async (headers, payload, status, code) => {
     const answer = await api.app.inject({
       method: "POST",
       url: "/api/v1/rollouts/demo/1/pause",

@@ -55,12 +55,12 @@ const FOREIGN: Values = {
   q: "zebra",
 };
 const BEFORE_WALK = `to=${new Date(LOGGED_AT.getTime() + 1).toISOString()}`;
-/** These requests change no fleet. */
+/** Write requests that change no fleet. */
 const HARMLESS = ["POST /session", "DELETE /session", "POST /gitops/sync", "POST /gitops/preview"];
 
 let api: TestApi;
 let routes: Route[];
-/** The highest fleet role, so that only the fleet can be the cause of a refusal. */
+/** The team's token. It has the admin role on its fleets, so a refusal can only be due to the fleet. */
 let team: Awaited<ReturnType<typeof createToken>>;
 let oncall: Headers;
 let alone: Record<string, unknown>;
@@ -77,7 +77,7 @@ function fill({ call, parameters = [] }: Route, path: Values, query: Values, wit
       (it) => it.in === "query" && (it.required === true || (withOptional && it.name in query && it.name !== "kind")),
     )
     .map(({ name }) => `${name}=${query[name]}`);
-  // Reading a host's logs is audited, so the walk itself adds entries.
+  // Reading a host's logs is audited, so exclude the entries that this test itself adds.
   if (call.startsWith("GET /audit")) pairs.push(BEFORE_WALK);
   return `${call.replaceAll(/\{(\w+)\}/g, (_, name: string) => path[name] ?? "none")}?${pairs.join("&")}`;
 }
@@ -85,7 +85,7 @@ function fill({ call, parameters = [] }: Route, path: Values, query: Values, wit
 const isRead = ({ call }: Route): boolean => call.startsWith("GET ");
 const namesFleet = ({ call }: Route): boolean => /\/(fleets|rollouts|agents)\/\{/.test(call);
 
-/** Each read with the team's and the other fleet's values, in the path and in the query. */
+/** Calls every GET route with the team's and the other fleet's values, in both the path and the query. */
 async function readEverything(headers: Headers): Promise<Record<string, unknown>> {
   const lines = routes
     .filter(isRead)
@@ -254,7 +254,7 @@ const newestEntry = async (headers: Headers) =>
   (await send("GET /audit?limit=1", headers)).json<{ items: Entry[] }>().items[0];
 
 describe("a team's logs", () => {
-  it("have its audit entries, in pages and in the export", async () => {
+  it("contain its audit entries, both paginated and exported", async () => {
     const entries = await readPages<Entry>(`/audit?${BEFORE_WALK}`, team.headers);
     expect(entries.map(({ object }) => object)).toEqual([
       `agent/${HOSTS.edgeUpdater}`,
@@ -266,14 +266,14 @@ describe("a team's logs", () => {
     ]);
     const { body } = await send(`GET /audit/export?${BEFORE_WALK}`, team.headers);
     expect(JSON.parse(`[${body.trim().replaceAll("\n", ",")}]`)).toEqual(entries.toReversed());
-    // By now the log also has the refusals of the walk.
+    // By now the log also has the refusals from the `every route` tests.
     for (const path of ["audit?limit=500", "audit/export"])
       expect((await send(`GET /${path}`, team.headers)).body).not.toMatch(OTHER_MARK);
     expect(await statusOf("GET /audit/verify", team.headers)).toBe(403);
     expect((await send("GET /audit/verify", oncall)).json()).toMatchObject({ ok: true });
   });
 
-  it("have its notifications and its part of shared ones, without receivers", async () => {
+  it("contain its notifications and its part of shared ones, without receivers", async () => {
     const notes = await readPages<Note>("/notifications?", team.headers);
     expect(notes).toMatchObject([
       { kind: "gates_weakened", data: { count: 2, gates: [], fleets: { demo: 2 } } },
@@ -290,7 +290,7 @@ describe("a team's logs", () => {
       );
   });
 
-  it("merge several fleets in order, and leave out the server even for the pattern *", async () => {
+  it("merge several fleets in order, and omit server-wide entries even for the pattern *", async () => {
     const { headers } = await createToken(api, "api", { fleetRoles: [{ role: "viewer", fleets: ["*"] }] });
     const [entries, all] = [
       await readPages<Entry>(`/audit?${BEFORE_WALK}`, headers, 5),
@@ -302,7 +302,7 @@ describe("a team's logs", () => {
     expect((await readPages<Note>("/notifications?", headers)).map(({ id }) => id)).toEqual(notes.map(({ id }) => id));
   });
 
-  it("have the refused requests for its fleet, but no invalid credentials and no addresses", async () => {
+  it("contain the refused requests for its fleet, but no invalid credentials and no addresses", async () => {
     const { id, headers } = await createToken(api, "api", {
       name: "outsider",
       fleetRoles: [{ role: "operator", fleets: ["other"] }],
@@ -316,7 +316,7 @@ describe("a team's logs", () => {
     }
   });
 
-  it("keep the deletion of a host", async () => {
+  it("contain the deletion of one of its hosts", async () => {
     const uid = "0190a000-0000-7000-8000-0000000000dd";
     await api.database.pool.query(`
       insert into agents select (jsonb_populate_record(a, '{"uid": "${uid}", "host_name": "gone-1"}')).*
@@ -336,7 +336,7 @@ it.each([
   ["viewer", "POST /gitops/sync", {}, { role: "operator", scope: "fleet" }],
   ["viewer", "POST /freezes", {}, { role: "operator", scope: "global" }],
   ["viewer", "POST /freezes", { fleet: "demo" }, { role: "operator", scope: "fleet", fleet: "demo" }],
-])("tells the %s of demo what %s %j lacks", async (role, line, body, missing) => {
+])("tells a fleet %s of demo which role %s with body %j requires", async (role, line, body, missing) => {
   const { headers } = await createToken(api, "api", { fleetRoles: [{ role, fleets: ["demo"] }] });
   const answer = await send(line, headers, line.startsWith("GET") ? undefined : body);
   expect([answer.statusCode, answer.json<{ missing: unknown }>().missing]).toEqual([403, missing]);
@@ -390,7 +390,7 @@ it.each([
   expect(await statuses()).toEqual([200, 200, 200]);
 });
 
-it("keeps the global freeze from every fleet role", async () => {
+it("lets no fleet role set or lift the global freeze", async () => {
   const { headers } = await createToken(api, "api", { fleetRoles: [{ role: "admin", fleets: ["*"] }] });
   expect(await statusOf("POST /freezes", api.as.admin, { reason: "incident" })).toBe(200);
   for (const who of [headers, oncall]) {
@@ -430,7 +430,7 @@ it.each([
   expect(await statusOf("POST /tokens/api", api.as.admin, { name: "bad", ...rights })).toBe(400);
 });
 
-it("shows a restore hold without the other fleet's host that caused it", async () => {
+it("shows a pause after a restore without naming the other fleet's host that caused it", async () => {
   await transaction(api.database.pool, (tx) => pauseInstallation(tx, "zebra-7 reports an update", new Date()));
   const answers = JSON.stringify(await readEverything(team.headers));
   expect(answers).toContain("may have been restored");

@@ -21,7 +21,7 @@ const RULES = {
 };
 let provider: TestProvider;
 let api: TestApi;
-/** The server's clock is that of the machine, and this much ahead of it. */
+/** How far the server's clock is ahead of the machine's. */
 let aheadMs = 0;
 const now = (): Date => new Date(Date.now() + aheadMs);
 const identityOf = (
@@ -78,7 +78,7 @@ const me = async (who: Browser, app = api) => {
   return app.app.inject({ url: "/api/v1/me", headers: { cookie } });
 };
 const signIn = async (who: Browser, name: string, path = "/login/oidc") => who.ask(await who.goToCallback(path, name));
-/** A page for a person: the code, what to do, no script, nobody signed in; and one row of the audit log. */
+/** Expects an HTML error page with this code and no script, no session, and an audit entry for the refusal. */
 const expectRefusal = async (
   answer: { status: number; body: string; headers: Headers },
   status: number,
@@ -91,7 +91,7 @@ const expectRefusal = async (
   expect((await audits("action = 'session.login'"))[0]).toMatchObject({ outcome: "refused", code, object: "oidc" });
 };
 
-describe("a person whom the provider knows", () => {
+describe("a user whom the provider knows", () => {
   it.each([
     { groups: ["shop"], fleetsOnly: true },
     { groups: ["shop", "staff"], fleetsOnly: undefined },
@@ -102,7 +102,7 @@ describe("a person whom the provider knows", () => {
     expect(rights).toMatchObject({ role: "viewer", fleetRoles: [{ role: "operator", fleets: ["shop-*"] }] });
     expect(rights.fleetsOnly).toBe(fleetsOnly);
   });
-  it("comes back to where they were, with a session of the highest role that their groups have [G10]", async () => {
+  it("returns to the original page, with a session that has the highest role of their groups [G10]", async () => {
     const answer = await signIn(browser, "ana", "/login/oidc?return=%2Frollouts%2Fedge%2F9%3Ftab%3Dlog");
     expect([answer.status, answer.headers.get("location")]).toEqual([303, "/rollouts/edge/9?tab=log"]);
     expect(browser.given.at(-1)).toMatch(
@@ -122,13 +122,13 @@ describe("a person whom the provider knows", () => {
     });
     expect((await api.database.pool.query("select from sign_ins")).rowCount).toBe(0);
   });
-  it("has two tabs that sign in, and both succeed", async () => {
+  it("can sign in from two tabs at once", async () => {
     const first = await browser.goToCallback("/login/oidc?return=/a", "ana");
     const second = await browser.goToCallback("/login/oidc?return=/b", "ana");
     expect((await browser.ask(first)).headers.get("location")).toBe("/a");
     expect((await browser.ask(second)).headers.get("location")).toBe("/b");
   });
-  it("gets a new session at each sign-in, and the one before ends", async () => {
+  it("gets a new session at each sign-in, which ends the previous one", async () => {
     await signIn(browser, "ana");
     const before = browser.cookies.get("myriarch_session");
     await signIn(browser, "ana");
@@ -138,7 +138,7 @@ describe("a person whom the provider knows", () => {
     expect((await me(old)).statusCode).toBe(401);
     expect((await me(browser)).statusCode).toBe(200);
   });
-  it("may begin on one replica and come back to another", async () => {
+  it("can start a sign-in on one replica and finish it on another", async () => {
     const world = { database: api.database, controls: { control: () => Promise.reject(new Error("not asked")) } };
     const other = await createTestApi({ now, identity: identityOf(TEST_URL), world, tokens: false });
     try {
@@ -165,7 +165,7 @@ describe("a person whom the provider knows", () => {
 });
 
 describe("over HTTPS", () => {
-  it("cookies are bound to the host and never sent in plain [U109]", async () => {
+  it("cookies are bound to the host and never sent without TLS [U109]", async () => {
     const url = "https://fleet.example.com";
     const tls = await startProvider(url);
     tls.people.set("ana", { email: "ana@example.com", groups: ["sre"] });
@@ -210,7 +210,7 @@ describe("a sign-in is refused", () => {
   it.each([
     ["another state", (url: URL) => url.searchParams.set("state", "x".repeat(43))],
     [
-      "a state that only begins right",
+      "a truncated state",
       (url: URL) => url.searchParams.set("state", `${url.searchParams.get("state")?.slice(0, 20)}`),
     ],
     ["no state", (url: URL) => url.searchParams.delete("state")],
@@ -223,7 +223,7 @@ describe("a sign-in is refused", () => {
     const callback = await open().goToCallback("/login/oidc", "ana");
     await expectRefusal(await browser.ask(callback), 400, "sign_in_unknown");
   });
-  it("when its answer comes a second time [P1]", async () => {
+  it("when its callback is replayed [P1]", async () => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     const cookies = new Map(browser.cookies);
     expect((await browser.ask(callback)).status).toBe(303);
@@ -246,22 +246,22 @@ describe("a sign-in is refused", () => {
     ["names another issuer", (url: URL) => url.searchParams.set("iss", "https://evil.example")],
     ["names no issuer", (url: URL) => url.searchParams.delete("iss")],
     [
-      "says the person refused",
+      "reports that the user denied access",
       (url: URL) => {
         url.searchParams.delete("code");
         url.searchParams.set("error", "access_denied");
       },
     ],
     [
-      "says something odd",
+      "has markup as its error",
       (url: URL) => {
         url.searchParams.delete("code");
         url.searchParams.set("error", "<script>alert(1)</script>");
       },
     ],
-    ["has a token in its address", (url: URL) => url.searchParams.set("id_token", "planted.token.x")],
+    ["has a token in its URL", (url: URL) => url.searchParams.set("id_token", "planted.token.x")],
     ["has two codes", (url: URL) => url.searchParams.append("code", "other")],
-  ])("when the answer %s", async (_what, change) => {
+  ])("when the callback %s", async (_what, change) => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     change(callback);
     await expectRefusal(await browser.ask(callback), 403, "sign_in_refused");
@@ -273,7 +273,7 @@ describe("a sign-in is refused", () => {
     ["signature", (token: Record<string, unknown>) => token, true],
     ["time", (token: Record<string, unknown>) => ({ ...token, exp: Math.floor(Date.now() / 1_000) - 90 }), false],
     ["subject", (token: Record<string, unknown>) => ({ ...token, sub: "lea" }), false],
-  ] as const)("when the identity token has a foreign %s [P1]", async (_what, change, foreign) => {
+  ] as const)("when the ID token has a wrong %s [P1]", async (_what, change, foreign) => {
     provider.spoil(change, foreign);
     await expectRefusal(await signIn(browser, "ana"), 403, "sign_in_refused");
   });
@@ -283,7 +283,7 @@ describe("a sign-in is refused", () => {
     expect(answer.body).toContain("bo@example.com");
     expect((await audits())[0]).toMatchObject({ principal: "unknown", claimed: "bo@example.com" });
   });
-  it("of a user whose groups the provider left out, with that cause", async () => {
+  it("for a user whose groups the provider omitted, and names that cause", async () => {
     provider.people.set("joiner", { email: "joiner@example.com" });
     provider.spoil((token) => ({ ...token, _claim_names: { groups: "src1" } }));
     await expectRefusal(await signIn(browser, "joiner"), 403, "sign_in_claim_omitted");
@@ -330,7 +330,7 @@ describe("clocks", () => {
   it.each([
     [50, 303],
     [90, 403],
-  ])("a server whose clock is %i s past the end of the identity token answers %i", async (seconds, status) => {
+  ])("a server whose clock is %i s past the ID token's expiry responds with %i", async (seconds, status) => {
     provider.spoil((token) => ({
       ...token,
       iat: Math.floor(Date.now() / 1_000) - 5,
@@ -366,7 +366,7 @@ describe("with the provider unreachable", () => {
   it("sign-in explains the outage and recovers later, and existing sessions stay valid", async () => {
     const early = open();
     await signIn(early, "ana");
-    aheadMs = 11 * MINUTE; // past what is kept of the provider's description
+    aheadMs = 11 * MINUTE; // the provider's cached discovery document has expired
     await provider.stop();
     const answer = await browser.ask("/login/oidc?return=/rollouts/edge/9");
     expect(answer.body).toContain('href="/login/oidc?return=%2Frollouts%2Fedge%2F9"');
@@ -436,7 +436,7 @@ describe("sessions", () => {
 });
 
 describe("a server without a provider", () => {
-  it("says so, and how to sign in", async () => {
+  it("reports that OIDC is not configured, and lists the available sign-in methods", async () => {
     const plain = await createTestApi();
     try {
       expect((await plain.app.inject("/login/oidc")).json()).toMatchObject({
@@ -464,7 +464,7 @@ describe("repeated sign-in attempts", () => {
 });
 
 describe("secrets", () => {
-  it("of all of the above are neither in the log, nor in the audit log, nor in rows [P4]", async () => {
+  it("from the sign-ins of this file appear in no log, audit entry or session row [P4]", async () => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     const planted = [
       CLIENT.secret,

@@ -61,7 +61,7 @@ async function applyFleet(commit: string): Promise<void> {
   await pokeReconcile(world.client, "snapshot");
 }
 
-/** Its attributes match the selector of the current fleet. */
+/** Connects an agent with a certificate for `subject`. Its attributes match the selector of the current fleet. */
 async function start(subject: string, kind: "collector" | "updater" = "collector") {
   const { cert, key } = await authority.issue({ commonName: subject });
   const isUpdater = kind === "updater";
@@ -149,7 +149,7 @@ it("installs no collector for a fleet that the limit excludes", async () => {
   await eventually("the package is offered", updater.hasOffer);
 });
 
-it("applies the subject, or else the most specific pattern, and gives only * a meaning", async () => {
+it("applies the limit of the exact subject, or else of the most specific pattern, with * as the only wildcard", async () => {
   const fleetsOf = async (credential: string): Promise<unknown> =>
     (await world.pool.query(`select ${credentialFleets("$1::text")} as fleets`, [credential])).rows[0]?.fleets;
   const limits = { "a-*": "short", "a-1*": "long", "a-1": "exact", "b_%\\*": "literal" };

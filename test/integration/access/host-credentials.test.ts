@@ -1,4 +1,6 @@
-/** A credential per host: the updater's exchange, myrctl, and what live connections make of them. */
+/**
+ * Per-host credentials: how the updater obtains them, how myrctl manages them, and their effect on live connections.
+ */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -71,7 +73,9 @@ const accepts = async (token: string) =>
 const rowHas = (uid: string, key: string, value: unknown) =>
   agentRowWhere(api.database.pool, uid, `${key} is ${String(value)}`, (row) => row[key] === value);
 
-/** `uid`: of the host's collector, if it has run before. */
+/**
+ * Exchanges an enrollment token for a host credential. `uid` is the UID of the host's collector, if it has run before.
+ */
 async function obtain(
   hostName: string,
   token: string,
@@ -120,7 +124,7 @@ async function disconnect(...uids: string[]): Promise<void> {
 }
 
 it.each(["websocket", "http"] as const)(
-  "revokes one host, and then the token with the rest (%s)",
+  "revoking a host disconnects only that host, and revoking the token disconnects the rest (%s)",
   async (transport) => {
     const { id, token } = await newToken(transport);
     const name = `lost-${transport}`;
@@ -153,7 +157,7 @@ it.each(["websocket", "http"] as const)(
   },
 );
 
-it("keeps a UID through the switch and a rotation, and revokes both secrets of the deleted host", async () => {
+it("keeps a UID across the switch to a host credential and a rotation, and revokes both secrets of the deleted host", async () => {
   const { token } = await newToken("switch");
   const { uid } = await connect("switcher", token);
   await disconnect(uid);
@@ -171,7 +175,7 @@ it("keeps a UID through the switch and a rotation, and revokes both secrets of t
   expect([await accepts(own), await accepts(rotated)]).toEqual([false, false]);
 });
 
-it("gives no host the UID or the collector of another, or a second credential", async () => {
+it("lets no host claim another host's UID or collector, or exchange its credential for a second one", async () => {
   const { token } = await newToken("apart");
   const own = await obtain("same", token);
   const [bound, sharing] = await Promise.all([connect("same", own), connect("same", token)]);
@@ -235,7 +239,7 @@ it("lets forgotten hosts of a closed token return, but no new or deleted ones", 
   await connect("new", token);
 });
 
-it("outlives its token's expiry", async () => {
+it("keeps a host credential valid after its enrollment token expires", async () => {
   const { token } = await newToken("brief");
   const own = await obtain("lasting", token);
   const [lasting, sharing] = await Promise.all([connect("lasting", own), connect("expiring", token)]);
@@ -256,7 +260,7 @@ it("falls back to the shared token only if the server has no exchange and the ho
   await expect(obtain("a", "shared", { endpoint })).rejects.toThrow("503");
 });
 
-/** Leaves the table as a backup from before these secrets would. */
+/** Deletes these credentials, as restoring an older backup would. */
 const lose = (...secrets: string[]) =>
   world.pool.query("delete from host_credentials where hash = any($1)", [secrets.map(hashSecret)]);
 async function audited(action: string, host: string): Promise<string[]> {
@@ -289,7 +293,7 @@ it("accepts hosts that enrolled or switched after the backup, even with a closed
   await rowHas(collector.uid, "connected", false);
 });
 
-it("recovers only an unchanged secret whose key is accepted, and needs no key for a stored one", async (test) => {
+it("recovers a lost secret only if it is intact and its key is still configured, and needs no key for a stored secret", async (test) => {
   test.onTestFinished(() => void (keys = TEST_KEYS));
   const { token } = await newToken("keys");
   const [kept, first, second] = [await obtain("k", token), await obtain("k", token), await obtain("k", token)];
@@ -303,7 +307,7 @@ it("recovers only an unchanged secret whose key is accepted, and needs no key fo
 });
 
 const cipher = createConfigCipher(TEST_KEYS, "myriarch host credential v1");
-/** In the format of release 0.3.0, where `tail` is random. */
+/** Builds a host secret from the server's key alone, in the format of release 0.3.0, where `tail` is random. */
 const secretFromKey = (tokenId: string, hostName: string, tail = "random"): string =>
   `myr_host_${cipher.seal(Buffer.from(JSON.stringify([newUid(), tokenId, hostName, [], Date.now(), tail]))).toString("base64url")}`;
 
@@ -312,7 +316,7 @@ it("recovers no secret that was made without the enrollment token", async () => 
   const watching = await json("tokens create enrollment proof-watching --watch-only");
   const grant = { host: newUid(), tokenId: id, hostName: "unproven", claims: [], issuedAt: new Date() };
   const secrets = createHostSecrets(TEST_KEYS);
-  // A backup has the token's hash, and so the key of the proof.
+  // A backup contains the token's hash, which is also the key that encrypts the proof.
   const hash = hashSecret(token);
   const fromBackup = createConfigCipher([hash], "myriarch host proof v1").seal(hash).toString("base64url");
   for (const secret of [
@@ -331,7 +335,7 @@ it("recovers no secret that was made without the enrollment token", async () => 
   expect(await accepts(genuine)).toBe(true);
   const contents = String(cipher.open(Buffer.from(genuine.slice("myr_host_".length), "base64url")));
   expect(contents).not.toContain(token);
-  // Release 0.3.0 fails on more elements.
+  // Release 0.3.0 cannot parse a secret with more than six elements.
   expect(JSON.parse(contents)).toHaveLength(6);
 });
 
@@ -351,7 +355,7 @@ it("recovers the secrets of release 0.3.0 for 14 days after the upgrade, and kee
   expect((await findEnrollments(world.pool, [hashSecret(early)], new Date())).size).toBe(1);
 });
 
-it("undoes no revocation that the restored database has", async () => {
+it("does not recover a secret whose host or token is revoked in the restored database", async () => {
   const { id, token } = await newToken("barred");
   const next = await json("tokens rotate barred");
   const current = await obtain("barred", token);
@@ -391,7 +395,7 @@ it("refuses a secret whose token was lost, and keeps the identity when the host 
   await connect("undone", await obtain("undone", token, { current }), { uid });
 });
 
-it("says that a deleted host returns, and revokes it in the same step unless others have its credential", async () => {
+it("warns that a deleted host will return, and revokes it with --revoke unless other hosts share its credential", async () => {
   const { token } = await newToken("sold");
   const [own, image] = [await obtain("sold", token), await obtain("image", token)];
   const [sold, ...others] = await Promise.all([
@@ -485,12 +489,12 @@ it("keeps the hosts of a limited token, its credentials and its successor out of
     });
   }
   expect(await obtain("own", outside.token, { current: secret })).toBe(secret);
-  // This is how a server without limits looks the secret up.
+  // An older server that ignores fleet limits looks up the secret like this, and must not find it.
   expect((await world.pool.query("select from host_credentials where hash = $1", [hashSecret(secret)])).rowCount).toBe(
     0,
   );
 
-  // A worker without limits would open such an offer for a host whose token excludes the fleet.
+  // An older worker that ignores fleet limits could open an offer for an excluded host. It must not be sent.
   const mayBeSent = async () => {
     const offer = await lockOpenOffer(world.pool, member.uid);
     return offer && mayLeave(offerFactsOf(offer));
@@ -556,7 +560,7 @@ it.each([
   expect(await run(`tokens create ${line}`)).toMatchObject({ code, err: expect.stringContaining("watch") });
 });
 
-it("lets a host revoke its own credential and leave the list, and no other", async () => {
+it("lets a host revoke its own credential and delete itself, but affect no other host", async () => {
   const { token } = await newToken("leaving");
   const [own, neighbor, cloned] = await Promise.all([
     obtain("leaves", token),

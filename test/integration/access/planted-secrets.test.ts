@@ -17,7 +17,7 @@ const ask = (path: string): Promise<Response> =>
   fetch(`${site.server.url}/api/v1${path}`, { headers: { authorization: `Bearer ${token}` } });
 const get = async <T>(path: string): Promise<T> => (await (await ask(path)).json()) as T;
 
-/** Replaces everything but the policies. */
+/** Replaces the repository's contents with these files, but keeps the existing policies. */
 async function write(files: Record<string, string>): Promise<void> {
   const { work } = site.repository;
   for (const folder of ["blueprints", "executors", "fleets", "inventory", "samples"])
@@ -65,7 +65,7 @@ afterAll(async () => {
   for (const close of closers) await close();
 }, 120_000);
 
-/** Reads every route but the event stream, and expects these to have masked something. */
+/** Reads every route but the event stream, and expects a masked value in each route of `masking`. */
 async function expectNoLeak(commit: string, masking: string[]): Promise<void> {
   const { paths } = await get<{ paths: Record<string, object> }>("/openapi.json");
   const values: Record<string, string> = { uid, host: uid, commit, sha: commit, n: "1" };
@@ -111,7 +111,7 @@ test("no route, command or log shows a secret from Git", async () => {
   const objects = ["Blueprint", "Fleet", "Inventory"].map((kind) => `/gitops/objects/${kind}/web`);
   await expectNoLeak(await site.repository.head(), [...running, ...objects, "/rollouts/web/1/changes"]);
 
-  // The host still runs the secrets after the commit that removes them.
+  // After this commit removes the secrets from Git, the host's running configuration still contains them.
   const clean = {
     "blueprints/web.yaml": object("Blueprint", "web", `{config: ${CONFIG}}`),
     "fleets/web.yaml": object("Fleet", "web", "{selector: {}, blueprint: web}"),
@@ -121,7 +121,7 @@ test("no route, command or log shows a secret from Git", async () => {
   await expectNoLeak(await push({ ...plantedFiles("bad"), ...BROKEN_FILES }, false), ["/gitops/issues"]);
   await expectNoLeakInCommands();
 
-  // Release 0.2.0 stored such excerpts. The `api:` above is not a part of them.
+  // Release 0.2.0 stored unmasked excerpts like this one, which lacks the parent key `api:`.
   await site.db.pool.query("update gitops_issues set excerpt = $1", [{ first: 9, lines: ["  key: QZQZQZ"] }]);
   expect(await get("/gitops/issues?limit=1")).toMatchObject({ items: [{ excerpt: { lines: ["  key: [masked]"] } }] });
 

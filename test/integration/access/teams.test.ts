@@ -1,4 +1,4 @@
-/** Two teams work by docs/operate/teams.md, with fleet roles only, on a real server with simulated hosts. */
+/** Two teams follow docs/operate/teams.md, with fleet roles only, on a real server with simulated hosts. */
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { simpleGit } from "simple-git";
@@ -164,7 +164,7 @@ describe("two teams without a global role", { timeout: PATIENCE_MS }, () => {
     expect([code, out]).toEqual([1, expect.stringMatching(`${place}: .*\\(${issue}\\)`)]);
   });
 
-  test("go on separately after a violation is merged, and the consent applies what was withheld", async () => {
+  test("continue independently after a violation is merged, and the owner's consent applies the withheld changes", async () => {
     const bad = await push({ ...TAKER, ...web("b.shop.example.com:4317") });
     expect(await finish(ana, bad)).toMatchObject({
       state: "invalid",

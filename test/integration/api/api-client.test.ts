@@ -27,7 +27,7 @@ const codeOf = (call: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error instanceof ApiProblem ? [error.problem.status, error.problem.code] : error),
   );
 
-test("reads lists by filter and page, and one of them", async () => {
+test("reads filtered and paginated lists, and a single rollout", async () => {
   const all = await everyPage(
     (cursor) => answered(api.GET("/api/v1/agents", { params: { query: given({ cursor, limit: 1 }) } })),
     100,
@@ -42,7 +42,7 @@ test("reads lists by filter and page, and one of them", async () => {
   expect([fleet, n, controls.length]).toEqual(["demo", 1, 6]);
 });
 
-test("sends a control with reason and key, and reports the code of a refusal", async () => {
+test("sends a control with a reason and an idempotency key, and reports the code of a refusal", async () => {
   const pause = (key: string) =>
     answered(
       api.POST("/api/v1/rollouts/{fleet}/{n}/{control}", {
