@@ -2,25 +2,27 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { LongestFirst } from "./test/support/setup/longest-first.ts";
 
-// Many tests start our programs as processes, and half of what a start costs is compiling them. Node keys the folder by its
-// own version and by the content of each file; every process that a test starts inherits this.
+// Compilation is half the startup time of the programs that tests spawn, so they all inherit this cache.
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url));
 
 /**
- * Loading the code under test cost more than most files' tests. So a worker keeps its modules from file to file, and Node.js
- * loads them as it does in production. A file must undo what it changes in its process, and `vi.mock` is not available.
+ * Workers share modules between test files, because loading them takes longer than most files' tests. Node.js loads
+ * them as in production. Each file must undo its changes to the process, and `vi.mock` is not available.
  */
 const SHARED_MODULES = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
 
-/** The other projects stay on loopback or in containers, and some need the machine's proxy to fetch their tools. */
+/**
+ * Projects without this setup file connect only to loopback or containers, and some need the machine's proxy to fetch
+ * their tools.
+ */
 const NO_PROXY = "test/support/setup/no-proxy.ts";
 
-/** One project per row of the test table (README, "Tests"): named by what must be running. */
+/** One project per test tier, grouped by the services that its tests need. */
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     setupFiles: ["test/support/setup/name-file.ts", "test/support/setup/stalls.ts"],
-    // The default of one second would be a bound on wall time.
+    // The default of one second would make tests fail on a slow machine.
     expect: { poll: { timeout: 90_000 } },
     projects: [
       {
@@ -35,8 +37,8 @@ export default defineConfig({
             "test/scorecard/*.test.ts",
           ],
           setupFiles: ["test/support/setup/chance.ts", NO_PROXY],
-          testTimeout: 120_000, // ends a hang; other tiers share the cores
-          maxWorkers: "100%", // not one less than there are cores: on two that is one
+          testTimeout: 120_000, // only for hangs; generous because other tiers share the cores
+          maxWorkers: "100%", // the default, cores minus one, leaves one worker on two cores
         },
       },
       {
@@ -60,7 +62,7 @@ export default defineConfig({
           globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
           testTimeout: 240_000,
           hookTimeout: 300_000,
-          maxWorkers: 4, // each has servers of its own, and waits for them about half of the time
+          maxWorkers: 4, // each file starts its own servers, and waits for them about half the time
           maxConcurrency: 3,
         },
       },
@@ -172,7 +174,7 @@ export default defineConfig({
           ...SHARED_MODULES,
           include: ["test/browser/**/*.test.ts"],
           globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
-          maxWorkers: 2, // each waits for pages more than it computes; the tour waits for hosts
+          maxWorkers: 2, // these tests mostly wait for pages or hosts
           testTimeout: 240_000,
           hookTimeout: 300_000,
         },

@@ -19,21 +19,21 @@ beforeAll(async () => {
 });
 afterAll(() => environment.teardown());
 
-/** What the activities would find outside; `calls` is what was done, in order. */
+/** The state that the fake activities read. `calls` records their calls in order. */
 type World = {
   generation: number;
   nodes: string[];
   answers: Map<string, Probe["answer"]>;
   holders: string[];
-  /** Hosts with something to put. */
+  /** Staging hosts that have artifacts to push to depots. */
   pushes: string[];
   pulls: string[];
-  /** Of the next executions: transfers that are done. */
+  /** The number of completed transfers that each of the next executions reports. */
   moved: number[];
   failed: number[];
   calls: string[];
   closed: string[];
-  /** Ends the watch of each execution, in their order. */
+  /** One function per execution, in order, that ends its `watchReplication` activity. */
   watches: ((reason: Reason) => void)[];
   pushing?: (() => Promise<void>) | undefined;
 };
@@ -106,7 +106,7 @@ async function work(activities: object, queues: readonly string[]): Promise<void
   const heartbeat = { maxHeartbeatThrottleInterval: "200ms" } as const;
   stop = await startWorkers({ env: environment, workflowBundle: bundle, activities, queues, heartbeat });
 }
-/** Starts the singleton under an id of this test. `end` takes it away. */
+/** Starts the singleton replication workflow under an ID unique to this test. `end` terminates it. */
 async function replicate() {
   workflow++;
   const handle = await environment.client.workflow.start("artifactReplication", {
@@ -144,7 +144,7 @@ async function executionOf(): Promise<Size> {
   const bytes = proto.temporal.api.history.v1.History.encode(history).finish().length;
   return { events: events.length, bytes, largest: Math.max(...messages), mostAtOnce };
 }
-/** Ends the `n`th watch, which runs beside its execution and may begin later. */
+/** Waits for the `n`th `watchReplication` activity, which may start after its execution, and ends it. */
 async function wake(n: number, reason: Reason): Promise<void> {
   (await eventually(`watch ${n}`, () => world.watches[n - 1]))(reason);
 }
@@ -153,7 +153,7 @@ const closed = (expected: string[]) => expect.poll(() => world.closed, { interva
 describe("replication", () => {
   beforeEach(() => work(replication, [QUEUES.observe, stagingQueue("h1")]));
 
-  test("an execution does the six steps in order, and after transfers the next one follows at once", async () => {
+  test("an execution runs its steps in order, and the next execution starts at once if it transferred anything", async () => {
     world.pushes = ["h1"];
     world.pulls = ["n2"];
     world.moved = [2];
@@ -173,7 +173,7 @@ describe("replication", () => {
     await end();
   });
 
-  test("a node that knows another generation ends the execution before anything is released or moved [R26][R27][R35][R43][R44][D10][D12]", async () => {
+  test("a node that reports another generation ends the execution before anything is released or moved [R26][R27][R35][R43][R44][D10][D12]", async () => {
     world.answers.set("n2", "stale");
     const { end } = await replicate();
     await closed(["stale"]);
@@ -200,7 +200,7 @@ describe("replication", () => {
     expect(world.calls).toContain("open g2 (generation)");
   });
 
-  test("an execution with thirty-two nodes stays small: events, bytes, and each message of an activity", async () => {
+  test("an execution with 32 nodes keeps its event count, history size and activity payloads small", async () => {
     const names = Array.from({ length: 32 }, (_, i) => `depot-${i + 1}.storage.eu-central-1a.example.net`);
     Object.assign(world, { nodes: names, pulls: names, pushes: ["h1"] });
     const { events, bytes, largest } = await executionOf();

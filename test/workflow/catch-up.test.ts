@@ -18,7 +18,10 @@ afterAll(() => env.teardown());
 
 type Activities = MemoryRollout["activities"];
 
-/** Hosts that wait, of which at most `cap` are in flight; a look returns when a tenth of the cap is free, as the real one does. */
+/**
+ * Fakes `hosts` pending hosts, with at most `cap` in flight. Like the real activity, `observeWave` returns when a tenth
+ * of the slots are free.
+ */
 function hostsOf(hosts: number, cap: number) {
   const memory = createMemoryRollout({ waves: [{ name: "catch-up" }], now: () => env.currentTimeMs() });
   const at = { pending: hosts, inFlight: 0, done: 0, most: 0 };
@@ -46,14 +49,14 @@ function hostsOf(hosts: number, cap: number) {
   return { at, activities: { ...memory.activities, ...activities } };
 }
 
-/** Runs a catch-up to its end. What each of its runs has left: events and bytes. */
+/** Runs a catch-up to completion, and returns the history size of each workflow run. */
 async function catchUp(asked: object, signals: number): Promise<{ events: number; bytes: number }[]> {
   const { activities, runs } = noteRuns(asked);
   const workflowId = `catch-up/${randomUUID()}`;
   await withWorkers({ env, workflowBundle, activities, queues: [QUEUES.observe] }, async () => {
     const options = { workflowId, taskQueue: QUEUES.control, args: [{ fleet: "demo" }] as [object] };
     const handle = await env.client.workflow.start("catchUp", options);
-    // The planner wakes it once a minute, whatever it does.
+    // The planner signals the catch-up once a minute, even while it is busy.
     for (let i = 0; i < signals; i += 1)
       await env.client.workflow.getHandle(workflowId).signal(refresh, { cause: "planned" });
     await handle.result();
@@ -74,7 +77,7 @@ test.each([
     const bytes = Math.max(...runs.map((run) => run.bytes));
     expect(events).toBeLessThan(MOST_EVENTS);
     expect(bytes).toBeLessThan(MOST_BYTES);
-    // One by one takes a first run, a last one, and at least one between them.
+    // With one host at a time, the workflow must continue as new at least twice.
     if (cap === 1) expect(runs.length).toBeGreaterThan(2);
   },
   900_000,

@@ -18,13 +18,13 @@ import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 import { eventually } from "../support/eventually.ts";
 import { startWorkers } from "../support/workflows/workflow-run.ts";
 
-/** Real time: the clock of the test server does not skip reliably past terminated runs. */
+/** Polls take real time, because the test server's clock does not skip reliably past terminated runs. */
 const POLL_MS = 200;
 let environment: TestWorkflowEnvironment;
 let bundle: Bundle;
 let stop: () => Promise<void>;
 
-/** The repository and the rows as the activities would find them. */
+/** The repository and database state that the fake activities read. */
 type World = {
   head: string;
   applied: string | null;
@@ -32,7 +32,7 @@ type World = {
   invalid: Set<string>;
   away: string | null;
   calls: string[];
-  /** What the next reads of the history answer. */
+  /** The results of the next `recordHistory` calls. */
   history?: (boolean | "fails")[];
   during?: (() => Promise<void>) | undefined;
 };
@@ -128,7 +128,7 @@ test("a commit is fetched, validated and applied, in this order, and the planner
     .toMatchObject({ last: { state: "applied", commit: "c1", change: { added: 1 } } });
 });
 
-test("the history is read after the apply, continues at once, and its failure does not fail the sync", async () => {
+test("the Git history is read after the apply, an incomplete read continues at once, and a failed read does not fail the sync", async () => {
   world.history = [false, "fails"];
   const sync = await start({ pollIntervalMs: 24 * 3_600_000 });
   await eventually("the second read", () => world.history?.length === 0);
@@ -160,7 +160,7 @@ test("a rejected revision is not applied, and is validated again only on request
   expect(world.calls).not.toContain("apply c1");
 });
 
-test("an error's text stays text in Temporal's Markdown", async () => {
+test("error text is escaped in the Markdown that Temporal displays", async () => {
   world.away = "![x](https://example.com/x)\n# <b>";
   const sync = await start();
   const details = async () =>

@@ -16,7 +16,7 @@ beforeAll(async () => {
 });
 afterAll(() => environment.teardown());
 
-/** The deliveries of one notification, to their end. */
+/** Runs the `notify` workflow for one notification to completion. */
 async function runNotify(id: string, activities: NotifyActivities): Promise<void> {
   const workflowBundle = await bundleOf();
   const input = { workflowId: `notify/${id}`, taskQueue: QUEUES.control, args: [{ id }] };
@@ -46,7 +46,7 @@ test("a failing receiver is retried with backoff for a day, and does not delay a
   await runNotify("1", activities);
   expect(closed).toEqual([{ id: "1", target: "never", because: "tries" }, "1"]);
   expect(at).toHaveLength(MOST_TRIES);
-  // Real time adds to each gap.
+  // Round the gaps, because elapsed real time adds to each one.
   const gaps = at.slice(1).map((time, i) => Math.floor((time - (at[i] ?? 0) + 500) / 10_000) * 10);
   expect(gaps.slice(0, 4)).toEqual([10, 20, 40, 80]);
   expect(gaps.at(-1)).toBe(1_800);
@@ -54,7 +54,7 @@ test("a failing receiver is retried with backoff for a day, and does not delay a
   expect(history.events?.length).toBeLessThan(40);
 });
 
-test("the watch checks every six hours and on a wake signal, also after continue-as-new", async () => {
+test("the notice watch checks every six hours and on a wake signal, also after continue-as-new", async () => {
   const at: number[] = [];
   let wake: () => void = () => undefined;
   const activities: NoticeActivities = {
@@ -107,7 +107,7 @@ test("the history stays small with 50 failing receivers [V30]", async () => {
   expect(size.bytes).toBeLessThan(MOST_BYTES);
 });
 
-test("the watch continues as new before wake signals make its history long [V30]", async () => {
+test("the notice watch continues as new before wake signals make its history long [V30]", async () => {
   let looks = 0;
   let wake: () => void = () => undefined;
   const activities: NoticeActivities = {

@@ -50,7 +50,7 @@ async function begin(id: string, script: Discovered[], looksPerRun?: number) {
     args: [looksPerRun === undefined ? {} : { looksPerRun }],
   });
 }
-/** Between the looks, in whole minutes. */
+/** The intervals between polls, rounded to minutes. */
 const pauses = (): number[] => lookedAt.slice(1).map((at, i) => Math.round((at - (lookedAt[i] as number)) / 60_000));
 
 test("discovery polls at the interval that the activity returns, also after continue-as-new", async () => {

@@ -23,7 +23,7 @@ beforeAll(async () => {
   workflowBundle = await bundleWorkflowCode({ ...BUNDLED, logger: new DefaultLogger("ERROR") });
 });
 
-/** What an upgrade can find: ended, and in the middle of each thing that a rollout does or waits for. */
+/** The workflow states that an upgrade can encounter: finished, or partway through any rollout step or wait. */
 const STATES =
   `artifact-fetch artifact-replication git-sync reconcile reconcile-busy catch-up catch-up-running catch-up-paused
   rollout-approved rollout-aborted rollout-rolled-back rollout-through-kills rollout-superseded rollout-mid-wave rollout-paused
@@ -33,7 +33,7 @@ const STATES =
 const SINCE_0_3 = `reconcile-parked git-sync-parked artifact-replication-parked rollout-preparing rollback-fetch
   rollback-fetch-running rollback-fetch-unavailable`.split(/\s+/);
 
-test.each(releases.map(({ name }) => name))("the histories of %s show every state [V29]", (release) => {
+test.each(releases.map(({ name }) => name))("the histories of %s cover every workflow state [V29]", (release) => {
   const names = readdirSync(join(root, release)).map((name) => name.replace(/\.json$/, ""));
   const states = semver.gte(release, "0.3.0") ? [...STATES, ...SINCE_0_3] : STATES;
   expect(states.filter((state) => !names.includes(state))).toEqual([]);
@@ -57,7 +57,9 @@ describe.each(releases.map(({ name }) => name))("histories of %s", (release) => 
     errors = await replayAll({ workflowBundle, sinks: observeWorkflows(undefined) }, histories);
   });
 
-  test.each(files)("%s replays [V29]", (file) => expect(errors[files.indexOf(file)]).toBeUndefined());
+  test.each(files)("%s replays on the current workflows [V29]", (file) =>
+    expect(errors[files.indexOf(file)]).toBeUndefined(),
+  );
 
   test("an altered history fails to replay", () => expect(errors.at(-1)?.name).toBe("DeterminismViolationError"));
 });

@@ -24,12 +24,18 @@ afterAll(() => env.teardown());
 type Activities = MemoryRollout["activities"] & Pick<RolloutActivities, "measureAnalysis">;
 type Start = {
   id: string;
-  /** The end of the rollout. Only from here on the clock moves by itself: before, only where the test says so. */
+  /**
+   * Waits for the rollout's result. Time skips automatically only after this call; until then, only `env.sleep` skips
+   * it.
+   */
   result: () => Promise<RolloutResult>;
   control: (control: "pause" | "resume" | "approve") => Promise<unknown>;
 };
 
-/** Runs a rollout whose wave activities are these, and returns every run of every workflow that asked for one. */
+/**
+ * Runs a rollout with the activity overrides in `wave`. Maps the ID of each run that called an activity to its workflow
+ * ID.
+ */
 async function run(
   memory: MemoryRollout,
   wave: Partial<Activities>,
@@ -51,7 +57,7 @@ async function run(
   return runs;
 }
 
-/** The most events and bytes of one run: of the rollout, and of its waves. */
+/** The number of runs and the largest history of any run, separately for the rollout workflow and its waves. */
 async function largest(runs: ReadonlyMap<string, string>): Promise<Record<"rollout" | "wave", Size>> {
   const most = { rollout: { runs: 0, events: 0, bytes: 0 }, wave: { runs: 0, events: 0, bytes: 0 } };
   for (const [runId, workflowId] of runs) {
@@ -68,12 +74,12 @@ type Size = { runs: number; events: number; bytes: number };
 const memoryOf = (waves: MemoryWave[]): MemoryRollout =>
   createMemoryRollout({ waves, now: () => env.currentTimeMs(), approvalTimeoutMs: 86_400_000 });
 
-test("60 days of pause in the middle of a wave: every run below 2,000 events, and it resumes [V30]", async () => {
+test("a rollout paused mid-wave for 60 days keeps every run below 2,000 events, and can resume [V30]", async () => {
   const memory = memoryOf([{ name: "all" }]);
   memory.gate.open = false;
   let hours = 0;
   const observeWave: Activities["observeWave"] = async (input) => {
-    // As the real one does: nothing happens for an hour.
+    // Simulate the real activity returning after an hour without changes.
     if (memory.state() === "paused" && input.holds !== "" && hours < HOURS) {
       hours += 1;
       return { reason: "quantum", holds: input.holds, counts: {} };
@@ -83,7 +89,7 @@ test("60 days of pause in the middle of a wave: every run below 2,000 events, an
   const runs = await run(memory, { observeWave }, async ({ control, result }) => {
     await eventually("the wave runs", () => memory.waves()[0] === "running");
     await control("pause");
-    // Day by day: how long all rounds take depends on the machine.
+    // Wait one simulated day at a time, because all 60 can exceed one timeout on a slow machine.
     for (let day = 1; day * 24 <= HOURS; day += 1) await eventually(`day ${day} is over`, () => hours >= day * 24);
     memory.gate.open = true;
     await control("resume");
@@ -144,7 +150,7 @@ test("a long analysis continues as new, and takes each measurement once", async 
   expect(most.wave.events).toBeLessThan(WAVE_EVENTS);
 }, 900_000);
 
-test("10,000 hosts with at most 100 in flight, which gives the smallest batches [V30][F14]", async () => {
+test("histories stay small for 10,000 hosts with at most 100 in flight, which gives the smallest batches [V30][F14]", async () => {
   const CAP = 100;
   const sizes = [100, 900, 4_000, 5_000];
   const memory = memoryOf(sizes.map((size, k) => ({ name: `w${k}`, size })));
@@ -158,7 +164,7 @@ test("10,000 hosts with at most 100 in flight, which gives the smallest batches 
   };
   const observeWave: Activities["observeWave"] = async (input) => {
     const at = left[input.k ?? -1] ?? { pending: 0, inFlight: 0 };
-    // It returns when a tenth of the cap is free.
+    // The real activity returns when a tenth of the slots are free.
     at.inFlight -= at.pending === 0 ? at.inFlight : CAP / 10;
     if (at.pending + at.inFlight === 0) return memory.activities.observeWave(input);
     return { reason: "slots_free", holds: "", counts: {} };

@@ -15,7 +15,7 @@ import { createWorkflowEngine, type WorkflowEngine } from "../support/fakes/work
 import { type Bundle } from "../support/workflows/bundles.ts";
 import { startWorkers } from "../support/workflows/workflow-run.ts";
 
-/** Together they reach every state that controls and reports can cause. */
+/** Together, these seeds reach every state that controls and reports can cause. */
 const SEEDS = [2, 3, 4, 5, 7, 11];
 const STEPS = 20;
 const APPROVALS = ["none", "none", "required"] as const;
@@ -38,7 +38,7 @@ const work = ({ activities }: WorkflowEngine): Promise<() => Promise<void>> =>
 
 type Run = {
   real: WorkflowEngine;
-  /** Moves itself: what the workflows must come to. */
+  /** The pure engine, whose state the workflows must converge to. */
   model: Engine;
   fleet: string;
   handle: WorkflowHandle<typeof rollout>;
@@ -59,11 +59,11 @@ async function settle({ real, model, handle, log }: Run): Promise<void> {
     () => text(real) === want,
     () => new Error(`${log.join("\n  ")}\n  the workflow has come to ${text(real)}\n  it should be   ${want}`),
   );
-  // Rows end first; the workflow that is started again needs the name.
+  // The rows become final first. Wait for the workflow too, because a restart reuses its ID.
   if (isFinal(real.rows.state)) expect(await handle.result()).toEqual({ state: real.rows.state });
 }
 
-/** As a person or a program sends it. A signal is not answered. */
+/** Sends a control and returns its outcome, or null for a signal, which has no response. */
 async function send(run: Run, control: Control, by: "update" | "signal", reason?: string): Promise<Expected | null> {
   const request = { by: "ada", ...(reason === undefined ? {} : { reason }) };
   if (isFinal(run.real.rows.state)) {
@@ -74,7 +74,7 @@ async function send(run: Run, control: Control, by: "update" | "signal", reason?
   if (by === "signal") {
     const before = run.real.asked();
     await run.handle.signal(controlSignals[control], request);
-    // it is judged by what is so when it arrives: nothing else happens before
+    // A signal is evaluated against the state on arrival, so wait for that before the next step.
     await run.real.until(
       () => run.real.asked() > before,
       () => new Error(`${run.log.join("\n  ")}\n  ${control} by signal was never judged`),
@@ -101,7 +101,7 @@ async function runSequence(seed: number, reached: Set<string>): Promise<void> {
   }));
   const cap = 1 + Math.floor(chance() * 3);
   const hosts = 1 + Math.floor(chance() * 7);
-  // a fleet of its own: waves of a sequence that has ended may still be closing, and have names by their fleet
+  // Wave workflow IDs contain the fleet name, and the previous sequence's waves may still be closing.
   const fleet = `seed-${seed}`;
   const real = createWorkflowEngine(fleet, waves, hosts, cap);
   let stop = await work(real);
@@ -144,7 +144,7 @@ function reportOne(run: Run, host: string | undefined, outcome: "succeeded" | "f
   run.real.report(host, outcome);
 }
 
-test("random sequences of controls, reports and restarts go through the real workflows as the model says [V19]", async () => {
+test("the real workflows match the model for random sequences of controls, reports and restarts [V19]", async () => {
   const reached = new Set<string>();
   for (const seed of SEEDS) await runSequence(seed, reached);
   expect([...reached].toSorted()).toEqual([

@@ -24,12 +24,12 @@ afterAll(async () => {
 });
 
 const MIN = 60_000;
-/** Clocks differ by less, and an activity takes its time. */
+/** The tolerance for clock skew and activity duration. */
 const SOON = 2 * MIN;
 type Handle = WorkflowHandle<(input: RolloutInput) => Promise<RolloutResult>>;
 type Running = { memory: MemoryRollout; handle: Handle; rules: WindowRules };
 
-/** A window of two hours in that zone, which opens so many minutes after the server's clock. */
+/** A daily two-hour window that opens `opensMin` minutes from now, by the test server's clock. */
 async function windowIn(opensMin: number, timezone = "UTC"): Promise<WindowRules> {
   const nowMs = await env.currentTimeMs();
   const clock = (min: number): string =>

@@ -156,7 +156,7 @@ describe("cancelled in Temporal", () => {
     };
   });
   const wave = () => env.client.workflow.getHandle("rollout/demo/1/wave/0");
-  /** Its row says so a moment before its workflow is there. */
+  /** Polls Temporal, because the wave's row changes shortly before its workflow starts or closes. */
   const untilWave = (isRunning: boolean): Promise<unknown> =>
     eventually(isRunning ? "the canary runs" : "the canary's workflow is closed", async () => {
       const seen = await wave()
@@ -253,9 +253,9 @@ test("an empty wave is skipped and asks for no approval", () =>
     },
   ));
 
-test("the query and the list show the rollout, and its history replays", () =>
+test("the progress query shows the rollout, and its history is short and replays", () =>
   run(CANARY_REST, async ({ handle }) => {
-    // the rows say so a moment before the workflow does
+    // The rows change state shortly before the workflow does.
     let shown: { state: string } | null = null;
     await eventually("it says that it waits", async () => {
       shown = (await handle.query(progress)) as { state: string } | null;
@@ -265,7 +265,7 @@ test("the query and the list show the rollout, and its history replays", () =>
     await send.update(handle, "approve");
     await handle.result();
     const history = await handle.fetchHistory();
-    // about 110; how many tasks the server makes of the same events is a matter of time
+    // Usually about 110. The number of workflow tasks depends on timing.
     expect((history.events ?? []).length).toBeLessThan(180);
     await Worker.runReplayHistory({ workflowBundle }, history, handle.workflowId);
   }));

@@ -21,18 +21,18 @@ export type GitSyncWorld = {
   repository: GitRepository;
   database: TestDatabase;
   client: Client;
-  /** Starts the sync, and in place of the planner a workflow that listens. */
+  /** Starts the Git sync, and a stub planner that records its wake signals. */
   start: (pollIntervalMs: number) => Promise<void>;
-  /** The only worker from now on: the survivor of the last test, or a new one. */
+  /** Reuses a worker left by the previous test, or starts one. Kills all other workers. */
   firstWorker: (killAt?: KillAt) => Promise<ChildProcess>;
-  /** One more worker. Resolves when it polls. */
+  /** Starts an additional worker, and resolves once it is polling. */
   spawnWorker: () => Promise<ChildProcess>;
   state: () => Promise<GitopsState>;
   /** The causes for which the planner was woken, in order. */
   woken: () => Promise<string[]>;
   close: () => Promise<void>;
 };
-/** One world at a time. */
+/** Only one world may be open at a time, because worlds share the namespace and the workers. */
 export type GitSyncWorlds = { open: () => Promise<GitSyncWorld>; close: () => Promise<void> };
 type Shared = {
   client: Client;

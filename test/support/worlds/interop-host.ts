@@ -1,4 +1,4 @@
-/** One host with the real supervisor, collector and updater, and what a test asks of it: rows on the server, processes, version. */
+/** A host with the real supervisor, collector and updater. Tests can inspect its agent rows, processes and version. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, openSync } from "node:fs";
@@ -28,7 +28,7 @@ export type InteropHostOptions = {
   peers: Peers;
   name: string;
   collectorArgs?: readonly string[];
-  /** In place of the files that enrollment writes. */
+  /** Replaces the files that enrollment writes. */
   snippet?: RealHostOptions["snippet"];
 };
 
@@ -47,7 +47,7 @@ export class InteropHost {
     this.ports = ports;
   }
 
-  /** A host in a folder of its own, not started. */
+  /** Creates the host's folder and reserves its ports, without starting it. */
   static async prepare(options: InteropHostOptions): Promise<InteropHost> {
     const { server, name } = options;
     const ports = {
@@ -65,13 +65,13 @@ export class InteropHost {
   }
 
   /**
-   * Starts the updater as the first process of a pid namespace, as in a container: the folder is the volume, empty the
-   * first time, and the image holds the collector `image`. `flags` are for `unshare`.
+   * Starts the updater as PID 1 of a PID namespace, as in a container. The host's folder is the volume, and is empty on
+   * the first start. `image` is the collector version in the image. `flags` are passed to `unshare`.
    */
   async startContainer(image: string, flags: readonly string[]): Promise<void> {
     const { updaterFile, paths, env } = await prepareRealHost(this.real());
     const imageDir = join(this.folder, "image");
-    if (!existsSync(imageDir)) await rm(paths.installDir, { recursive: true }); // what was put there by hand
+    if (!existsSync(imageDir)) await rm(paths.installDir, { recursive: true }); // remove the preinstalled version
     await mkdir(imageDir, { recursive: true });
     await rm(join(imageDir, "otelcol-contrib"), { force: true }); // a running copy must not be written over
     await copyFile(this.options.peers.collector(image), join(imageDir, "otelcol-contrib"));
@@ -90,7 +90,7 @@ export class InteropHost {
     return join(this.folder, "container.log");
   }
 
-  /** As an engine stops a container; resolves with how it ended. */
+  /** Sends SIGTERM to PID 1, as a container runtime does. Resolves with the exit code and signal. */
   async stopContainer(): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
     const { container } = this;
     if (container?.pid === undefined) throw new Error(`${this.name} has no container`);
@@ -174,7 +174,7 @@ export class InteropHost {
     await this.agent("collector", "APPLIED and healthy", applied);
     await server.closeOffer(offer);
   }
-  /** A small pipeline with the batch processor; `telemetry` of the collector itself. */
+  /** A small pipeline with the batch processor. `telemetry` becomes `service.telemetry`. */
   config(telemetry?: object): object {
     return {
       extensions: { health_check: { endpoint: `127.0.0.1:${this.ports.collectorHealth}` } },
@@ -197,7 +197,7 @@ export class InteropHost {
     await this.options.server.closeOffer(offer);
     return attempt;
   }
-  /** The attempt at this version, once it has ended. */
+  /** Waits until the attempt to install this version has ended, and returns it. */
   async attempted(version: string): Promise<NonNullable<AgentRow["attempt"]>> {
     const ended = (row: AgentRow) => row.attempt?.version === version && ENDS.includes(row.attempt.status);
     const { attempt } = await this.agent("updater", `the end of the attempt at ${version}`, ended);
@@ -205,14 +205,14 @@ export class InteropHost {
     return attempt;
   }
 
-  /** Supervisor and collector of this host, and nothing else of it. */
+  /** This host's supervisor and collector processes, without the updater. */
   async processes(): Promise<HostProcess[]> {
     const isUpdater = (args: readonly string[]) => args.includes(UPDATER) || args.includes(FAULTY_UPDATER);
     return (await listProcesses()).filter(
       ({ args }) => !isUpdater(args) && args.some((word) => word.startsWith(`${this.folder}/`)),
     );
   }
-  /** Waits until there is exactly one of each. */
+  /** Waits until exactly one supervisor and one collector are running. */
   async pair(): Promise<{ supervisor: HostProcess; collector: HostProcess }> {
     const find = async () => {
       const all = await this.processes();

@@ -1,6 +1,6 @@
 /**
- * What real peers connect to: PostgreSQL, Temporal and the API process of `myriarchd` in a folder of their own. No worker
- * runs, so that offers are exactly the rows that a test opens; downloads go through the real route.
+ * The server for interoperability tests: PostgreSQL, Temporal and the API process of `myriarchd`, in a temporary
+ * folder. No worker runs, so the only offers are those that a test inserts. Downloads use the real route.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -65,23 +65,23 @@ export type InteropServer = {
   /** The enrollment token in that file. */
   token: string;
   agents(hostName: string): Promise<AgentRow[]>;
-  /** A verified artifact of this version for this machine, its archive signed and in the staging of the API's host. */
+  /** Signs the archive, stages it, and records it as a verified artifact for this machine's platform. */
   release(version: string, archive: Buffer): Promise<{ artifact: string; sha256: string }>;
   offerPackage(recipient: string, version: string, artifact: string): Promise<string>;
   /** Only an offer that names its `host` gets the reference check. */
   offerConfig(recipient: string, body: string, columns?: { host: string }): Promise<{ offer: string; hash: string }>;
-  /** As the rollout engine does when the attempt is over. */
+  /** Closes the offer, as the rollout engine does when an attempt ends. */
   closeOffer(offer: string): Promise<void>;
-  /** Has the API look at the recipient's open offer, as a lost and repeated notification would. */
+  /** Repeats the notification that makes the API read the recipient's open offer. */
   nudge(recipient: string): Promise<unknown>;
-  /** Ends the API process, has `between` happen, and starts it again on the same port. */
+  /** Stops the API process, runs `between`, and restarts the process on the same port. */
   restart(between: () => Promise<unknown>): Promise<void>;
   stop(): Promise<void>;
 };
 
 const sha256 = (bytes: Uint8Array | string): Buffer => createHash("sha256").update(bytes).digest();
 
-/** `settings` are laid over the configuration file, section by section. */
+/** Each top-level key of `settings` replaces that section of the configuration file. */
 export async function startInteropServer(settings: object = {}): Promise<InteropServer> {
   const root = await mkdtemp(join(tmpdir(), "myriarch-interop-"));
   const services = await startServices({

@@ -25,7 +25,7 @@ import { startTemporalTls } from "../fakes/temporal-tls.ts";
 type OnEnd = (close: () => unknown) => void;
 export type Installation = Awaited<ReturnType<typeof startInstallation>>;
 
-/** Call what `onEnd` was given in reverse order, also when this fails. */
+/** The caller must run the functions passed to `onEnd` in reverse order, even if startup fails. */
 export async function startInstallation(onEnd: OnEnd) {
   const { dataDir, server, depots, ...rest } = await prepare(onEnd);
   const programs: Program[] = [];
@@ -104,7 +104,7 @@ async function prepare(onEnd: OnEnd) {
   const settings = {
     temporal: { ...temporal.settings, namespace },
     "artifacts.drainTimeout": "1s",
-    // Every download then needs the depots' read token.
+    // Without the cache, every download uses the depots' read token.
     "artifacts.downloadCacheSize": 0,
     "depots.bandwidth": "8MiB",
     "telemetry.otlpEndpoint": receiver.url,

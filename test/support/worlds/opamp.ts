@@ -49,10 +49,10 @@ type Settings = Partial<OpampSettings["agents"] & OpampSettings["artifacts"]> & 
   onRequest?: RequestListener;
 };
 
-/** For tests that move the clock past half the life of a download token. Nobody goes offline by that. */
+/** Lets a test advance the clock past half of a download token's lifetime without agents going offline. */
 export const HOUR_TOKENS = { downloadTokenTtlMs: 3_600_000, offlineAfterMs: 7_200_000 };
 
-/** Starts a replica on `port` (0: any). Several on one database are replicas of each other. */
+/** Starts a server on `port`, by default a free one. Servers that share a database act as replicas. */
 export async function startOpamp(db: TestDatabase, settings: Settings = {}): Promise<OpampSetup> {
   const key = Buffer.alloc(32, 7);
   const errors: unknown[] = [];
@@ -153,7 +153,7 @@ type AgentOptions = {
   transport?: Transport;
 };
 
-/** A started agent that keeps what it is sent. */
+/** Starts an agent that records the messages that it receives. */
 export function startAgent({ endpoint, token, uid, capabilities, state, transport }: AgentOptions): TestAgent {
   const received: ServerToAgent[] = [];
   const current = { ...state };
@@ -183,7 +183,7 @@ export function startAgent({ endpoint, token, uid, capabilities, state, transpor
   };
 }
 
-/** The status of an upgrade: 101, or the refusal. The socket is ended. */
+/** Returns the HTTP status of the WebSocket upgrade (101 on success), and closes the socket. */
 export async function upgradeStatus(socket: WebSocket): Promise<number> {
   const status = await new Promise<number>((resolve, reject) => {
     socket.once("open", () => resolve(101));

@@ -1,10 +1,10 @@
-/** An outage of the server, as one test's hosts see it. */
+/** Simulates a server outage for the hosts of one test. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import { onTestFinished } from "vitest";
 
-/** A way to the server that works only after `end`. */
+/** Starts a TCP proxy to the server that resets or stalls connections until `end` is called. */
 export async function beginOutage(
   kind: "is down" | "hangs",
   serverUrl: string,

@@ -1,4 +1,4 @@
-/** A real repository, sync, planner and API with two hosts, and the starter's `plan` jobs against them. */
+/** Runs the starter repository's `plan` CI jobs against a real repository, Git sync, planner and API with two hosts. */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
@@ -32,7 +32,7 @@ const now = (): Date => new Date();
 const starter = async <T>(path: string): Promise<T> =>
   parse(await readFile(join(CLONE, "examples/starter", path), "utf8")) as T;
 
-/** The server has applied `files`, and the hosts run them. */
+/** Resolves once the server has applied `files` and the hosts run the resulting configuration. */
 export async function startPlanServer(files: Record<string, string>, serverUrl?: string) {
   const repository = await createGitRepository();
   const limits = { timeoutMs: 120_000, maxFiles: 2_000, maxYamlBytes: 2 ** 26, validationTimeoutMs: 60_000 };

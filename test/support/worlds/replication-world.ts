@@ -1,6 +1,6 @@
 /**
- * Executions of replication, one at a time, by the real workflow and the real activities, on a database and a Temporal
- * server that are given. For tests and chaos: artifacts are staged without being fetched, depots are whatever is registered.
+ * Runs replication executions one at a time, with the real workflow and activities, on the caller's database and
+ * Temporal server. Artifacts are staged directly instead of being fetched. The caller registers the depots.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
@@ -45,7 +45,7 @@ export type ReplicationWorld = {
   /** Digests in the staging folder. */
   staged(): Promise<string[]>;
   register(depots: readonly { nodeId: string; zone?: string; controlUrl: string; readUrl: string }[]): Promise<void>;
-  /** One execution, to its end. */
+  /** Runs one replication execution to completion. */
   execute(cause?: string): Promise<Executed>;
   close(): Promise<void>;
 };
@@ -54,9 +54,9 @@ export type Given = {
   databaseUrl: string;
   temporalAddress: string;
   minCopies?: number;
-  /** How long a node may be silent or take no connection. */
+  /** The connect, idle and confirm timeout for depot requests. */
   patienceMs?: number | undefined;
-  /** How nodes are reached, if not over HTTP. */
+  /** Replaces the HTTP depot clients. */
   depots?: DepotClients;
 };
 

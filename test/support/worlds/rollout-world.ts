@@ -1,7 +1,7 @@
 /**
- * A world for tests of the rollout engine: a database and a Temporal namespace of its own, workers that can be killed and
- * started, Git as a row, and hosts that answer as rows: they take offers through the API's own gate, and report as the API
- * would write it.
+ * The fixture for rollout engine tests: a dedicated database and Temporal namespace, and workers that can be killed and
+ * started. Git and hosts are simulated as database rows. The hosts get offers through the API's own check, and write
+ * their reports as the API would.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
@@ -44,11 +44,11 @@ export type World = {
   listener: Listener;
   controls: RolloutControls;
   hosts: RowHosts;
-  /** Starts a worker in this process, with today's workflows unless others are given. */
+  /** Starts a worker in this process, with the current workflows unless others are given. */
   startWorker(workflows?: Bundle, deps?: Partial<RolloutDeps>): Promise<{ stop(): Promise<void> }>;
-  /** A worker as a process of its own, to be killed. */
+  /** Starts a worker in a separate process, so that the test can kill it. */
   spawnWorker(): Promise<ChildProcess>;
-  /** A commit that is valid and applied: the fleet `demo` wants this version with this policy. */
+  /** Applies a snapshot that gives this test's fleet this version and policy. Returns the commit ID. */
   commit(
     version: string,
     policy?: Record<string, unknown>,
@@ -61,11 +61,14 @@ export type World = {
     n?: number,
   ): ReturnType<RolloutControls["control"]>;
   signal(control: Control, input?: { by?: string; reason?: string; wave?: string }, n?: number): Promise<void>;
-  /** As if the open attempt of this host had spent a day in its phase, which is past its deadline. Waits for the next phase. */
+  /** Backdates the host's open attempt by a day so that its phase times out, then waits for the next phase. */
   expire(n: number, hostName: string): Promise<void>;
   rollout(n: number): Promise<RolloutDetail>;
   targets(n: number): Promise<TargetView[]>;
-  /** Waits until `holds` returns something true, or throws what it saw last. It may ask for a rollout that is not planned yet. */
+  /**
+   * Waits until `holds` returns a truthy value. `holds` may read a rollout that does not exist yet. On timeout, the
+   * error includes the state of the fleet's rollouts.
+   */
   until<T>(what: string, holds: () => Promise<T | false | undefined>, deadlineMs?: number): Promise<T>;
   state(n: number, ...states: string[]): Promise<RolloutDetail>;
   close(): Promise<void>;
@@ -73,12 +76,12 @@ export type World = {
 
 class NoRollout extends Error {}
 
-/** Long enough for a task that a stopped worker took with it, which Temporal retries after a minute. */
+/** Allows for a task that was lost with a stopped worker, which Temporal retries after a minute. */
 const UNTIL_MS = 180_000;
 
 const workerProgram = new URL("../processes/rollout-worker.ts", import.meta.url).pathname;
 
-/** `services`: where PostgreSQL and Temporal are, when the project's global set-up starts none. */
+/** Pass `services` if the test project's global setup does not start PostgreSQL and Temporal. */
 export async function createRolloutWorld(services?: { databaseUrl: string; temporalAddress: string }): Promise<World> {
   quietRuntime();
   const database = await createTestDatabase(services?.databaseUrl);
@@ -297,7 +300,7 @@ export function objectsFor(
   ] as GitObject[];
 }
 
-/** These objects, with their fleet following one that has no hosts: only `promote` ends its waits. */
+/** Makes each fleet follow a leader without hosts, so that only `promote` passes its promotion gate. */
 export const withLeader = (objects: readonly GitObject[]): GitObject[] =>
   objects.flatMap((one): GitObject[] => {
     if (one.kind !== "Fleet") return [one];
@@ -317,7 +320,7 @@ export const waitsForLeader = (world: World, n: number): Promise<unknown> =>
     return (await world.pool.query(text, [world.fleet, n])).rowCount === 1;
   });
 
-/** What `git-sync` leaves behind when it has applied a revision. */
+/** Writes the rows that `git-sync` writes when it applies a revision. */
 export async function applySnapshot(pool: Pool, commit: string, objects: GitObject[]): Promise<void> {
   await pool.query(
     `with g as (update gitops_state set state = 'ok', applied_commit = $1, seen_commit = $1, generation = generation + 1,
@@ -327,7 +330,7 @@ export async function applySnapshot(pool: Pool, commit: string, objects: GitObje
   );
 }
 
-/** Makes an updated host unhealthy, and moves the start of that into the past. */
+/** Makes an updated host unhealthy, as if it had been unhealthy for a minute. */
 export async function staysUnhealthy(world: World, host: string): Promise<void> {
   await world.hosts.set(host, { healthy: false, healthy_since: null });
   const text =

@@ -24,13 +24,16 @@ import { ownServices } from "../own-services.ts";
 import type { ServiceAddresses } from "../setup/services.ts";
 
 export type SmallInstallation = Awaited<ReturnType<typeof prepareInstallation>>;
-/** `prefix` is a command that ends by running its arguments. */
+/** `prefix` is a wrapper command that runs its remaining arguments. */
 type Launch = { prefix?: readonly string[]; env?: NodeJS.ProcessEnv };
 type OnEnd = (close: () => Promise<unknown>) => void;
 
 export const END_WITH_PARENT = new URL("../../../src/embedded/end-with-parent.ts", import.meta.url).href;
 
-/** Only the depot runs afterwards. Hosts begin with the first of `versions`. `onEnd` gets what to close, newest first. */
+/**
+ * Starts only the depot; the test starts the API and the worker. Hosts begin at the first of `versions`. The caller
+ * must run the functions passed to `onEnd` in reverse order.
+ */
 export async function prepareInstallation(
   versions: readonly [string, ...string[]],
   onEnd: OnEnd,
@@ -114,7 +117,7 @@ function withSync(repository: DemoRepository, client: Client): DemoRepository & 
       .getHandle(WORKFLOW_IDS.gitSync)
       .signal(poke, { cause: "test" })
       .catch((error: unknown) => {
-        // It fetches when it starts.
+        // The Git sync is not running yet, and will fetch when it starts.
         if (!(error instanceof WorkflowNotFoundError || error instanceof NamespaceNotFoundError)) throw error;
       });
   const commit: DemoRepository["commit"] = async (message, edit) => {
@@ -134,7 +137,8 @@ async function publish(root: string, names: readonly string[]) {
 }
 
 /**
- * `stop` kills the process; send a signal for a graceful shutdown. Our environment does not override its configuration.
+ * `stop` kills the process; send a signal for a graceful shutdown. The service addresses in the test's environment are
+ * unset, so that they do not override the configuration file.
  */
 const startRole = (role: string, configFile: string, root: string, { prefix = [], env }: Launch): Promise<Child> =>
   startChild({

@@ -1,4 +1,4 @@
-/** The machine of an operator who runs `myriarchd standalone` by the commands of the docs. */
+/** Simulates an operator's machine that runs the documented `myriarchd standalone` commands. */
 import { execFileSync } from "node:child_process";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
@@ -19,7 +19,10 @@ export type StandaloneMachine = {
   stop(): Promise<void>;
 };
 
-/** `places` replaces the examples in the docs. `settings` becomes `settings.yaml`. Root can run everything as `account`. */
+/**
+ * `places` maps example values in the docs to their replacements. `settings` is written to `settings.yaml`. When the
+ * test runs as root, `account` runs all commands as another user.
+ */
 export async function openStandaloneMachine(
   home: string,
   places: Readonly<Record<string, string>>,
@@ -33,7 +36,7 @@ export async function openStandaloneMachine(
     await writeFile(join(bin, name), `#!/bin/sh\nexec '${process.execPath}' '${programPath(name)}' "$@"\n`, {
       mode: 0o755,
     });
-  // Other tests may want the default port of the metrics at the same moment.
+  // Concurrent tests may be using the default metrics port.
   const text = stringify({ telemetry: { metricsListen: "127.0.0.1:0" }, ...settings });
   await writeFile(join(data, "settings.yaml"), text, { mode: 0o600 });
   const { MYRIARCH_CACHE, MYRIARCH_TEMPORAL_BIN, MYRIARCH_POSTGRES_BIN, XDG_CACHE_HOME, HOME, PATH } = process.env;

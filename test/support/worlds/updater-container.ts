@@ -1,6 +1,6 @@
 /**
- * A container without an engine: the updater as process 1 of a pid namespace of its own, a folder as its volume, another
- * as the image. Everything else is that of `ProcessHost`.
+ * Simulates a container without a container runtime. The updater runs as PID 1 of its own PID namespace, with one
+ * folder as the volume and another as the image. `ProcessHost` provides the rest.
  */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { EventEmitter, once } from "node:events";
@@ -16,7 +16,7 @@ const DEADLINE_MS = 120_000;
 const UNSHARE = ["--pid", "--fork", "--kill-child", "--mount-proc"];
 const AS_USER = ["--user", "--map-root-user"];
 
-/** What `unshare` needs to be given here; undefined where pid namespaces are not permitted. */
+/** The `unshare` flags that work on this machine. Undefined if PID namespaces are not permitted. */
 export const namespaceFlags: readonly string[] | undefined = [UNSHARE, [...AS_USER, ...UNSHARE]].find(
   (flags) => process.platform === "linux" && spawnSync("unshare", [...flags, "true"]).status === 0,
 );
@@ -53,7 +53,7 @@ export class ContainerHost {
     return container;
   }
 
-  /** Another image; `healthyAnswers` as in `DemoVersion`. */
+  /** Replaces the collector in the image. See `DemoVersion` for `healthyAnswers`. */
   async image(version: string, healthyAnswers?: number): Promise<void> {
     const demo = { version, ...(healthyAnswers === undefined ? {} : { healthyAnswers }) };
     const path = join(this.imageDir, BINARY);
@@ -72,7 +72,7 @@ export class ContainerHost {
     execFileSync("chown", ["-R", `${uid}:${uid}`, this.host.root]);
   }
 
-  /** Starts the container and answers once the updater is ready. */
+  /** Starts the container and resolves once the updater is ready. */
   async start(options: StartOptions = {}): Promise<void> {
     this.launch(options);
     await this.says('{"ready":true}');
@@ -98,7 +98,7 @@ export class ContainerHost {
     child.once("close", () => this.heard.emit("more"));
   }
 
-  /** Waits until the container's log has a text. Throws when the container ends before. */
+  /** Waits until the container's log contains `text`. Throws if the container exits first. */
   async says(text: string): Promise<void> {
     const signal = AbortSignal.timeout(DEADLINE_MS);
     while (!this.stdout.includes(text) && !this.stderr.includes(text)) {
@@ -119,7 +119,7 @@ export class ContainerHost {
     return Number(children.trim());
   }
 
-  /** The updater below it: its first child. */
+  /** The PID of the updater, which is the first child of PID 1. */
   get updater(): number {
     const first = this.firstProcess;
     const children = this.processes().filter(({ parent }) => parent === first);
@@ -130,7 +130,7 @@ export class ContainerHost {
     process.kill(this.firstProcess, signal);
   }
 
-  /** Waits for the end of the whole namespace. */
+  /** Waits until the container has exited. */
   async ended(): Promise<Ended> {
     const { child } = this;
     if (child === undefined) throw new Error("not started");
@@ -138,13 +138,13 @@ export class ContainerHost {
     return { code: child.exitCode, signal: child.signalCode };
   }
 
-  /** As an engine stops a container. */
+  /** Signals PID 1 and waits for the exit, as a container runtime does. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
     this.signal(signal);
     return await this.ended();
   }
 
-  /** Runs a shell script in the namespace, as `exec` of an engine does. */
+  /** Runs a shell script in the namespace, like `docker exec`. */
   exec(script: string): void {
     const user = namespaceFlags?.includes("--user") === true ? ["--user", "--preserve-credentials"] : [];
     execFileSync("nsenter", ["--target", String(this.firstProcess), "--pid", ...user, "sh", "-c", script]);

@@ -1,6 +1,6 @@
 /**
- * A host in a temporary folder: real files, real archives with real signatures over a real HTTP server; the service is a
- * fake that keeps the one rule that matters (what starts is what is active), and time is virtual.
+ * A host in a temporary folder, with real files and real signed archives from a real HTTP server. Time is virtual. The
+ * service manager is a fake that always starts the active version.
  */
 import { createHash, randomBytes } from "node:crypto";
 import {
@@ -88,7 +88,10 @@ export const removeAuthority = ({ trustedRootFile }: SigningAuthority): void =>
 
 export type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** Serves archives by the path `/api/v1/artifacts/<sha256>/content/a.tar.gz`; a handler may take a request over. */
+/**
+ * Serves archives by the path `/api/v1/artifacts/<sha256>/content/a.tar.gz`; a handler in `overrides` replaces the
+ * response for its path.
+ */
 export async function serveArchives(archives: readonly Archive[]) {
   const byPath = new Map(archives.map((it) => [pathOf(it), it.bytes]));
   const requests: { url: string; authorization: string | undefined; range: string | undefined }[] = [];
@@ -143,9 +146,9 @@ export class TestHost {
   readonly log: { level: string; text: string }[] = [];
   /** Version that the running supervisor started its collector from; undefined while stopped. */
   runs: string | undefined = "0.160.0";
-  /** Answer of the collector's health endpoint, by version and number of the check since its start. */
+  /** The HTTP status of the collector's health endpoint. `check` counts the checks since the collector started. */
   healthOf: (version: string, check: number) => number = () => 200;
-  /** Failures to inject. */
+  /** How many of the next stop and start calls fail. */
   stopFails = 0;
   startFails = 0;
   serviceExists = true;
@@ -156,19 +159,19 @@ export class TestHost {
     this.byHand("0.160.0");
   }
 
-  /** A version without marker, active. */
+  /** Installs and activates a version as an operator would by hand, without an install marker. */
   byHand(version: string): void {
     mkdirSync(join(this.installDir, "versions", version), { recursive: true });
     writeFileSync(join(this.installDir, "versions", version, BINARY), script(version), { mode: 0o755 });
     symlinkSync(`versions/${version}`, join(this.installDir, "current"));
   }
 
-  /** Empty when nothing is active. */
+  /** The active version, or an empty string if there is none. */
   get active(): string {
     const link = join(this.installDir, "current");
     return lstatSync(link, { throwIfNoEntry: false }) === undefined ? "" : readlinkSync(link).replace("versions/", "");
   }
-  /** A host that has no version yet. */
+  /** Removes all installed versions. */
   empty(): void {
     rmSync(join(this.installDir, "current"));
     rmSync(join(this.installDir, "versions"), { recursive: true });
@@ -180,7 +183,7 @@ export class TestHost {
   get journalExists(): boolean {
     return existsSync(join(this.stateDir, "journal.json"));
   }
-  /** Spool, staging and temporary files: nothing of these may stay. */
+  /** Spool, staging and temporary files, none of which may remain after an attempt. */
   get leftovers(): string[] {
     const spool = join(this.stateDir, "spool");
     return [
@@ -241,7 +244,7 @@ export class TestHost {
     return { folder: this.stateDir, files, log: { info: note("info"), warn: note("warn"), error: note("error") } };
   }
 
-  /** Everything the steps need; `over` replaces ports. */
+  /** The dependencies of the update steps. `over` replaces individual ones. */
   deps(server: { prefix: string }, authority: SigningAuthority, over: Partial<HostDeps> = {}): HostDeps {
     const { files = systemFiles, service = this.service() } = over;
     const folder = this.stateFolder(files);

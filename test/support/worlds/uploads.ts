@@ -41,13 +41,13 @@ export type UploadWorld = {
   signing: DistributionSettings;
   /** The causes for which replication was woken. */
   poked: string[];
-  /** The store that the routes use; a test may change what it says. */
+  /** The store that the routes use; a test may replace its methods. */
   store: UploadStore;
   server: string;
   worker: Listener;
-  /** A folder with these platforms of a version, signed. */
+  /** Creates a signed release folder for this version and these platforms, and returns its path. */
   publish(version: string, options?: { platforms?: string[]; bytes?: number; sign?: object }): Promise<string>;
-  /** Runs a command line of myrctl as this role, at this server. */
+  /** Runs myrctl, by default as an admin against this world's server. */
   myrctl(
     args: string[],
     options?: { role?: string; server?: string },
@@ -125,7 +125,9 @@ export async function createUploadWorld(): Promise<UploadWorld> {
   };
 }
 
-/** Passes connections on; the first that has sent `cutAfter` bytes is cut, later ones are not. */
+/**
+ * Starts a TCP proxy that resets the first connection to send `cutAfter` bytes. Later connections are not interrupted.
+ */
 export async function startCuttingProxy(
   target: string,
   cutAfter: number,

@@ -16,7 +16,7 @@ import { ownServices } from "../own-services.ts";
 const KEYS = [new TextEncoder().encode("key of this test")];
 export const WEBHOOK_SECRET = "secret of the webhook in this test";
 
-/** `existing`: a database that the caller keeps open. The API's clock then runs. */
+/** With `existing`, the API uses that database and the real clock, and `close` leaves the database open. */
 export async function createWholeApi(existing?: TestDatabase): Promise<TestApi> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-whole-"));
   const database = existing ?? (await createTestDatabase());

@@ -1,7 +1,7 @@
 /** API calls. A failure is thrown as a `Problem` with the server's error code and request ID. */
 import type { ControlAnswer, ControlName, ProblemBody, Readiness } from "./api-types.ts";
 
-/** Timeouts. A control may have to wait for its workflow. */
+/** Request timeouts. Controls get longer, because they may have to wait for their workflow. */
 const READ_MS = 30_000;
 const CONTROL_MS = 60_000;
 
@@ -66,7 +66,9 @@ function readJson(text: string, status: number): unknown {
 export const get = async <T>(path: string, signal?: AbortSignal): Promise<T> =>
   (await request<T>(path, signal === undefined ? {} : { signal }, READ_MS)).body;
 
-/** The load balancer's check. A 503 also has a body, which names the unreachable dependency. */
+/**
+ * Fetches `/readyz`, the load balancer's health check. A 503 also has a body, which names the unreachable dependency.
+ */
 export async function getReadiness(signal: AbortSignal): Promise<Readiness> {
   const response = await send("/readyz", { signal }, READ_MS);
   const body = await readBody(response);

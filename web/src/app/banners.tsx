@@ -11,7 +11,7 @@ import css from "./frame.module.css";
 import { useStore } from "./store.ts";
 import { PermittedLink } from "../ui/permitted-link.tsx";
 
-/** A shorter gap is shown only in the top bar. */
+/** A shorter disconnection is shown only in the top bar, without a banner. */
 const DISCONNECTED_MS = 30_000;
 const MAX_SKEW_MS = 60_000;
 

@@ -5,14 +5,14 @@ import type { Zone } from "../format/time.ts";
 
 /** Milliseconds that the server is ahead of the browser. */
 const offset = createStore(0);
-/** The server's time, once a second. */
+/** The server's time, updated once a second. */
 const ticker = createStore(Date.now());
 
 export const serverNow = (): number => Date.now() + offset.get();
 /** Converts a time from the browser's clock to the server's. */
 export const toServer = (browserMs: number): number => browserMs + offset.get();
 
-/** A difference of up to a second is network delay, not clock skew. */
+/** Updates the offset from a server timestamp. A change of up to a second is ignored as network delay. */
 export function learnServerTime(text: string): void {
   const at = Date.parse(text);
   if (Number.isNaN(at)) return;

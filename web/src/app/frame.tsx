@@ -44,7 +44,7 @@ export function Frame() {
   return <Unreachable error={me.error} retry={() => void me.refetch()} />;
 }
 
-/** The first request failed, and not for lack of a session. */
+/** Shown when loading the user fails for any reason other than a missing session. */
 function Unreachable({ error, retry }: { error: Error; retry: () => void }) {
   useEffect(() => {
     const timer = setInterval(retry, 5_000);

@@ -7,4 +7,6 @@ it.each([
   ["/fleets#/rollouts", null],
   ["/#//other.example", null],
   ["/#/\\other.example", null],
-])("%s leads to %s", (link, path) => expect(pathOfHashLink(new URL(link, "https://myriarch.example"))).toBe(path));
+])("the link %s maps to the router path %s", (link, path) =>
+  expect(pathOfHashLink(new URL(link, "https://myriarch.example"))).toBe(path),
+);

@@ -12,7 +12,7 @@ it.each(["web", "web-*", "*-eu", "w**b*u", "*"])("permits the same fleets as the
   }
 });
 
-it("asks a fleet's viewer for a role on the fleet only where that would help", () => {
+it("a refusal suggests a fleet role only if that role would permit the call", () => {
   const may = permissionsOf(rightsFrom(undefined, [{ role: "viewer", fleets: ["web"] }]));
   expect(refusalOf({ may }, "POST /freezes", "web")).toContain("operator role on web");
   expect(refusalOf({ may }, "POST /freezes", null)).toContain("globally");

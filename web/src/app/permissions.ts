@@ -1,10 +1,10 @@
-/** What the signed-in user may do and see. The server enforces the same. */
+/** What the signed-in user may do and see. The server enforces the same rules. */
 import type { Me } from "../api/api-types.ts";
 
 const isWithin = (patterns: readonly string[], fleet: string | null): boolean =>
   fleet !== null && patterns.some((it) => new RegExp(`^${it.replaceAll(/\*+/g, ".*")}$`).test(fleet));
 
-/** Why the user may not make an API call, or null if they may. `fleet` is null for what belongs to no fleet. */
+/** Why the user may not make an API call, or null if they may. `fleet` is null if the call concerns no single fleet. */
 export function refusalOf({ may }: Pick<Me, "may">, call: string, fleet: string | null = null): string | null {
   const permission = may[call];
   if (permission === undefined || permission.allowed || isWithin(permission.fleets ?? [], fleet)) return null;

@@ -8,4 +8,4 @@ test.each([
   ["release", "otelcol-contrib/0.162.0", "/artifacts/otelcol-contrib/0.162.0"],
   ["depot", "a b", "/depots/a%20b"],
   ["commit", "c1", "/git/history"],
-] as const)("a %s %s is at %s", (kind, id, link) => expect(linkOf({ kind, id })).toBe(link));
+] as const)("a search result for the %s %s links to %s", (kind, id, link) => expect(linkOf({ kind, id })).toBe(link));

@@ -29,7 +29,7 @@ export function Search({ hasKey = false }: { hasKey?: boolean }) {
   const panel = useId();
   const term = useDebounced(useDeferredValue(text.trim()));
   const query = useQuery({ ...readSearch(term), enabled: term !== "" && isOpen });
-  // Results of a shorter text would be replaced under the focus, or be opened by mistake.
+  // Hide results for earlier input. They could be replaced while focused, or be opened by mistake.
   const current = term === text.trim() ? query.data : undefined;
   const field = (): HTMLInputElement | null => root.current?.querySelector("input") ?? null;
   useEffect(() => setIsOpen(false), [key]);

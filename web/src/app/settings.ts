@@ -18,7 +18,7 @@ function persisted<T extends string>(key: string, allowed: readonly T[], fallbac
     try {
       localStorage.setItem(key, store.get());
     } catch {
-      return; // as above
+      return; // storage is disabled, so the setting is not saved
     }
   });
   return store;
@@ -26,7 +26,7 @@ function persisted<T extends string>(key: string, allowed: readonly T[], fallbac
 
 export const zoneChoice = persisted<ZoneChoice>("myriarch-zone", ["local", "utc"], "local");
 export const themeChoice = persisted("myriarch-theme", THEMES, "system");
-/** Keyboard shortcuts. */
+/** Whether keyboard shortcuts are enabled. */
 export const keysChoice = persisted<"on" | "off">("myriarch-keys", ["on", "off"], "on");
 export const zoneOf = (choice: ZoneChoice): Zone => (choice === "utc" ? "UTC" : undefined);
 

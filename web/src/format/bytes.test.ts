@@ -8,4 +8,4 @@ it.each([
   [61 * 1_024 ** 2, "61 MiB"],
   [-3 * 1_024 ** 3, "-3.0 GiB"],
   [5_000 * 1_024 ** 4, "5000 TiB"],
-])("%d bytes are %s", (count, text) => expect(bytes(count)).toBe(text));
+])("formats %d bytes as %s", (count, text) => expect(bytes(count)).toBe(text));

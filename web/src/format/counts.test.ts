@@ -8,17 +8,17 @@ const counts = { ...noCounts(), pending: 5, verifying: 3, health_wait: 2, succee
 
 describe("counts", () => {
   it("has the phases of the API in their order", () => expect(PHASES).toEqual(API_PHASES));
-  it("ends rollouts where the API ends them", () => {
+  it("treats the same rollout states as final as the API does", () => {
     for (const state of ROLLOUT_STATES) expect(isFinal({ state }), state).toBe(isFinalState(state));
   });
   it("adds up all phases", () => expect(totalOf(counts)).toBe(19));
-  it("tells what is in flight and what failed", () => {
+  it("has nine in-flight phases, which do not include pending", () => {
     expect([IN_FLIGHT.length, IN_FLIGHT.includes("pending")]).toEqual([9, false]);
   });
 });
 
 describe("status", () => {
-  it("never gives the same look to two states of one kind with different meanings", () => {
+  it("gives easily confused states a different icon or tone", () => {
     const looks = (state: string) => `${statusOf(state).shape} ${statusOf(state).tone}`;
     for (const [a, b] of [
       ["paused", "waiting_approval"],
@@ -29,7 +29,7 @@ describe("status", () => {
     ] as const)
       expect(looks(a)).not.toBe(looks(b));
   });
-  it("shows a state that it does not know as such", () => {
+  it("gives an unknown state the unknown icon", () => {
     for (const state of ["novel_state", "constructor", ""])
       expect(statusOf(state)).toEqual({ shape: "unknown", tone: "idle" });
   });

@@ -5,7 +5,7 @@ import { changed, diffRows } from "./diff-lines.ts";
 const FROM = "a\nb\nc\nd\n---\ne\nf\ng\nh\nz\n";
 const TO = "a\nB\nc\nd\n---\ne\nf\ng\nh\nz\n++ x\n";
 
-it("numbers the lines of both sides, also of lines that look like a head", () => {
+it("numbers the lines of both sides, including lines that look like a file header", () => {
   const rows = diffRows(createTwoFilesPatch("sent", "effective", FROM, TO, "", "", { context: 1 }));
   expect(rows).toEqual([
     { kind: "gap", text: "@@ -1,3 +1,3 @@" },

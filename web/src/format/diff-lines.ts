@@ -21,7 +21,7 @@ export function diffRows(diff: string): DiffRow[] {
       rows.push({ kind: "gap", text: hunk[0] });
       continue;
     }
-    // "\ No newline at end of file", and the end of the text
+    // Skip the file header, the empty last line and "\ No newline at end of file".
     if (!inHunk || line === "" || line.startsWith("\\")) continue;
     const text = line.slice(1);
     if (line.startsWith("+")) rows.push({ kind: "added", from: null, to: to++, text });
@@ -31,6 +31,6 @@ export function diffRows(diff: string): DiffRow[] {
   return rows;
 }
 
-/** `+3 −1`, counted in the rows that are shown. */
+/** Counts the added and removed rows, such as `+3 −1`. */
 export const changed = (rows: readonly DiffRow[]): string =>
   `+${rows.filter(({ kind }) => kind === "added").length} −${rows.filter(({ kind }) => kind === "removed").length}`;

@@ -1,6 +1,6 @@
 /** Display labels for the API's identifiers: states, phases, classes and codes. */
 
-/** Only identifiers whose label is more than the identifier in sentence case. */
+/** Exceptions. Any other label is its identifier in sentence case. */
 const LABELS: Readonly<Record<string, string>> = {
   ambiguous: "Matches several fleets",
   answering: "Online",

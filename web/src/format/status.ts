@@ -11,7 +11,7 @@ export type Status = { shape: Shape; tone: Tone };
 type StepStatus = "running" | "done" | "failed" | "skipped";
 type Other = "watched" | "held" | "offline" | "healthy" | "unhealthy" | "never" | "ok" | "error" | "warning";
 type Link = "none" | "linked" | "mismatch" | "unset" | "applied" | "sent" | "returned" | "unanswered" | "incompatible";
-/** Copies, depots, releases, notices, tokens. */
+/** States of copies, depots and releases. */
 type StorageState =
   | ReplicationHealth
   | "silent"

@@ -1,6 +1,6 @@
 /** Formats times and durations. The date is added if it is not today, and the year if it is not this year. */
 
-/** `undefined`: the browser's own zone. */
+/** Undefined means the browser's time zone. */
 export type Zone = "UTC" | undefined;
 
 /** Formatters are expensive to create. */
@@ -27,7 +27,7 @@ export function absolute(at: number, now: number, zone: Zone, seconds = false): 
 export const clock = (at: number, zone: Zone, seconds = true): string =>
   format(at, zone, { hour: "2-digit", minute: "2-digit", ...(seconds ? { second: "2-digit" } : {}) });
 
-/** `40 s`, `6 min`, `26 h`, `3 d`: the largest unit in which it is at least one and a half. */
+/** A rounded duration, such as `40 s`, `6 min`, `26 h` or `3 d`. The unit changes at 90 s, 90 min and 48 h. */
 export function span(ms: number): string {
   const s = Math.max(0, Math.round(ms / 1_000));
   if (s < 90) return `${s} s`;
@@ -56,7 +56,7 @@ export function took(ms: number): string {
     : `${Math.floor(s / 3_600)} h ${Math.floor((s % 3_600) / 60)} min`;
 }
 
-/** `UTC+1`. The offset depends on the time, because of daylight saving. */
+/** The zone's UTC offset, such as `UTC+1`. The offset depends on the time, because of daylight saving. */
 export function zoneName(at: number, zone: Zone): string {
   if (zone === "UTC") return "UTC";
   const parts = new Intl.DateTimeFormat("en-GB", { timeZone: zone, timeZoneName: "shortOffset" }).formatToParts(at);

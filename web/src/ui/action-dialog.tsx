@@ -129,7 +129,7 @@ const Reason = ({ isRequired }: { isRequired: boolean }) => (
   </label>
 );
 
-/** The buttons stay in view in a long dialog, but the line above them may not. */
+/** Scrolls an error into view. In a long dialog the buttons stay visible, but the error above them may not. */
 const reveal = (element: HTMLElement | null): void => element?.scrollIntoView({ block: "nearest" });
 
 function Waiting({ since }: { since: number }) {

@@ -8,7 +8,9 @@ type Props = {
   /** Shown at the end of the heading's line. */
   aside?: ReactNode;
   id?: string;
-  /** No padding, for lists, filter bars and code that reach the card's edges. A `DataTable` always does. */
+  /**
+   * No padding, for lists, filter bars and code that reach the card's edges. A `DataTable` reaches them without this.
+   */
   flush?: boolean;
   children?: ReactNode;
 };

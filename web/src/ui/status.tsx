@@ -4,7 +4,7 @@ import { labelOf } from "../format/labels.ts";
 import { statusOf, type Shape } from "../format/status.ts";
 import css from "./styles/status.module.css";
 
-/** 16 units wide, in the current color. */
+/** SVG shapes for a 16×16 view box, drawn in the current text color. */
 const SHAPES: Record<Shape, ReactElement> = {
   check: (
     <>

@@ -1,10 +1,10 @@
-/** Timestamps that stay current. `datetime` and the tooltip hold the exact time in UTC. */
+/** Timestamps that stay current. `datetime` and the tooltip contain the exact time in UTC. */
 import { useNow, useZone } from "../app/clock.ts";
 import { absolute, since, until } from "../format/time.ts";
 
 type Props = { at: string; seconds?: boolean };
 
-/** `02:08 (6 min ago)` */
+/** A time with its age, such as `02:08 (6 min ago)`. */
 export function Since({ at, seconds = false }: Props) {
   const text = since(Date.parse(at), useNow(), useZone(), seconds);
   return (
@@ -14,7 +14,7 @@ export function Since({ at, seconds = false }: Props) {
   );
 }
 
-/** `02:40 (in 26 min)`, or `due` */
+/** A time with a countdown, such as `02:40 (in 26 min)`. A time that has passed is marked `(due)`. */
 export function Until({ at }: Props) {
   const text = until(Date.parse(at), useNow(), useZone());
   return (

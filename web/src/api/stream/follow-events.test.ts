@@ -43,12 +43,12 @@ afterEach(() => {
 const ping = (): void => newest().say("ping", { at: "2026-11-29T02:14:07Z" });
 
 describe("following the stream", () => {
-  it("begins without reading anything twice", () => {
+  it("does not request a refetch on the first connection", () => {
     ping();
     newest().say("change", { topic: "agents" });
     expect(kinds()).toEqual(["ping", "change"]);
   });
-  it("resumes after the last event, and reads everything on screen once", async () => {
+  it("resumes after the last event, and requests one full refetch", async () => {
     ping();
     newest().say("change", { topic: "rollout:a/1" }, "7-9");
     newest().say("error", null);
@@ -58,7 +58,7 @@ describe("following the stream", () => {
     ping();
     expect(kinds()).toEqual(["ping", "change", "lost", "ping", "reset", "ping"]);
   });
-  it("reads everything again also when the very first connection failed", async () => {
+  it("requests a full refetch even if the first connection failed", async () => {
     newest().say("error", null);
     await vi.advanceTimersByTimeAsync(1_000);
     ping();
@@ -71,7 +71,7 @@ describe("following the stream", () => {
     await vi.advanceTimersByTimeAsync(1_000);
     expect(newest().url).toBe("/api/v1/events");
   });
-  it("waits longer each time, says until when, and tries at once when asked", async () => {
+  it("backs off, reports the next retry time, and reconnects at once on request", async () => {
     for (const wait of [1_000, 2_000, 4_000, 8_000, 15_000, 15_000]) {
       newest().say("error", null);
       expect(told.at(-1)).toMatchObject({ kind: "lost", retryAt: Date.now() + wait });
@@ -93,7 +93,7 @@ describe("following the stream", () => {
     ping();
     expect(kinds()).toEqual(["ping", "reset", "ping"]);
   });
-  it("is not live after 45 s of silence, whatever the connection says", async () => {
+  it("reports the stream as lost after 45 s of silence, even if the connection is open", async () => {
     ping();
     await vi.advanceTimersByTimeAsync(44_000);
     expect(kinds()).toEqual(["ping"]);
@@ -101,12 +101,12 @@ describe("following the stream", () => {
     expect(kinds()).toContain("lost");
     expect(sources[0]?.closed).toBe(true);
   });
-  it("is not live either when a connection opens and nothing ever comes", async () => {
+  it("reports the stream as lost if a new connection never delivers an event", async () => {
     await vi.advanceTimersByTimeAsync(50_000);
     expect(kinds()).toEqual(["lost"]);
     expect(sources[0]?.closed).toBe(true);
   });
-  it("tells an ended session from an outage, and then stops trying", async () => {
+  it("distinguishes an expired session from an outage, and stops reconnecting", async () => {
     session = "out";
     newest().say("error", null);
     await vi.advanceTimersByTimeAsync(60_000);

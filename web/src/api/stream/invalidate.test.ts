@@ -5,7 +5,7 @@ import { createInvalidator } from "./invalidate.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** A server whose response takes a while, and holds its version at the time of the request. */
+/** Simulates a slow server whose response contains the data version from the time of the request. */
 function setUp() {
   const client = new QueryClient({ defaultOptions: { queries: { staleTime: Infinity } } });
   const invalidate = createInvalidator(client);

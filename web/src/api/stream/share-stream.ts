@@ -19,7 +19,7 @@ type TabMessage =
   | { from: "holder"; message: StreamMessage }
   /** A new tab asks for the connection state. */
   | { from: "new" }
-  /** A visible tab wants to hold the stream. */
+  /** A visible tab asks to take over the connection. */
   | { from: "visible" }
   /** The user pressed "Reconnect" in a tab without the connection. */
   | { from: "impatient" };

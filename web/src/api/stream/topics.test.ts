@@ -21,7 +21,7 @@ describe("the queries that an event invalidates", () => {
     ["agents", [["agents"], ["fleets"], ["system"], ["watched"], ["overview"]]],
     ["gitops", [["gitops"], ["system"], ["fleets"], ["overview"]]],
     ["something new", []],
-  ])("%s", (topic, keys) => expect(readsOf(topic)).toEqual(keys));
+  ])("the topic '%s' invalidates its query keys", (topic, keys) => expect(readsOf(topic)).toEqual(keys));
   it("refetches a fleet's versions when a release is revoked", () =>
     expect(readsOf("depots")).toContainEqual(["fleets"]));
 });

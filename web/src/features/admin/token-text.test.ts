@@ -11,7 +11,7 @@ describe("the state of a token", () => {
     [FUTURE, null, "active"],
     [PAST, null, "expired"],
     [PAST, PAST, "revoked"],
-  ] as const)("expires %s, revoked %s: %s", (expiresAt, revokedAt, state) =>
+  ] as const)("a token with expiresAt %s and revokedAt %s is %s", (expiresAt, revokedAt, state) =>
     expect(tokenState({ expiresAt, revokedAt }, NOW)).toBe(state),
   );
   it("lists active tokens first, and keeps the order", () => {
@@ -33,4 +33,4 @@ test.each([
   ["Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) Version/18.0 Safari/604.1", "Safari on iOS"],
   ["curl/8.5.0", "curl"],
   [null, "unknown client"],
-])("%s is %s", (agent, name) => expect(browserName(agent)).toBe(name));
+])("the User-Agent %s is shown as %s", (agent, name) => expect(browserName(agent)).toBe(name));

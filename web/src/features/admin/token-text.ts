@@ -9,7 +9,7 @@ export type TokenState = "active" | "expired" | "revoked";
 export const tokenState = ({ expiresAt, revokedAt }: Lifetime, now: number): TokenState =>
   revokedAt !== null ? "revoked" : expiresAt !== null && Date.parse(expiresAt) <= now ? "expired" : "active";
 
-/** Otherwise keeps the server's order. */
+/** Sorts active tokens first, and otherwise keeps the server's order. */
 export const activeFirst = <T extends Lifetime>(tokens: readonly T[], now: number): T[] =>
   tokens.toSorted((a, b) => Number(tokenState(a, now) !== "active") - Number(tokenState(b, now) !== "active"));
 

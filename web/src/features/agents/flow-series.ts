@@ -20,7 +20,7 @@ export function withGaps(history: readonly Report[]): { timeMs: number; report: 
   });
 }
 
-/** A report that does not list a signal moved none of it. A missing report is unknown. */
+/** Zero if the report does not list the signal. Null if there is no report, because the rate is then unknown. */
 export const rateOf = (report: Report | null, signal: Signal, outcome: Outcome): number | null =>
   report === null ? null : (report.rates.signals.find((it) => it.signal === signal)?.[outcome] ?? 0);
 

@@ -12,7 +12,7 @@ import { Origin, type OriginLines } from "./origin.tsx";
 import { readHostConfig, type AgentConfig } from "./reads-hosts.ts";
 import type { AgentDetail } from "../../api/api-types.ts";
 
-/** `isOpen` unfolds the effective configuration. */
+/** `isOpen` expands the effective configuration. */
 type Props = { collector: AgentDetail; origin: OriginLines; isOpen: boolean };
 
 export function HostConfiguration({ collector, origin, isOpen }: Props) {

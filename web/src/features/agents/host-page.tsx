@@ -24,7 +24,7 @@ import type { Host } from "./host.ts";
 import { readExplanation, readHost } from "./reads-hosts.ts";
 
 const CRUMBS = [{ to: "/agents", name: "Hosts" }];
-/** The last part of the URL names a part of the page, by the ID of its element. */
+/** The element IDs that the last URL segment may name. The page scrolls to that element. */
 const PARTS = new Set(["attempts", "configuration", "health", "connections", "logs"]);
 
 export function HostPage() {

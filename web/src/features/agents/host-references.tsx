@@ -24,7 +24,7 @@ const COLUMNS: readonly Column<Reference>[] = [
   { title: "State", cell: ({ state }) => <Badge {...BADGES[state]} /> },
   { title: "Configuration", cell: ({ applied }) => (applied ? "Applied" : "Desired") },
 ];
-/** The updater's reports have no event. */
+/** This query polls, because no event announces the updater's reports. */
 const REFRESH_MS = 15_000;
 
 export function HostReferences({ uid }: { uid: string }) {

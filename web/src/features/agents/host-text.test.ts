@@ -32,7 +32,7 @@ it.each<[Partial<AgentDetail>, string, string]>([
   [{ health: { ok: false, because: "x" }, link: { ...LINKED, updaterConnected: false } }, "unhealthy", "offline"],
   [{ kind: "updater", firstInstall: INSTALLING }, "installing", "ok"],
   [{ kind: "updater", link: { ...LINKED, state: "mismatch" } }, "warning", "mismatch"],
-])("the row of %j is %s, and its updater %s", (fields, host, updater) => {
+])("an agent with %j has the host state %s and the updater state %s", (fields, host, updater) => {
   expect([stateOfHost(agent(fields)).state, stateOfUpdater(agent(fields)).state]).toEqual([host, updater]);
 });
 
@@ -42,7 +42,7 @@ it.each<[Partial<AgentDetail>, boolean]>([
   [{ phase: "installing" }, false],
   [{ connected: false }, false],
   [{ offered: { kind: "config", version: null, openedAt: "", sentAt: null } }, false],
-])("a command to %j is possible: %s", (fields, isPossible) =>
+])("commands to an agent with %j are allowed: %s", (fields, isPossible) =>
   expect(commandBlocker(agent(fields)) === null).toBe(isPossible),
 );
 

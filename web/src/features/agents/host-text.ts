@@ -20,7 +20,10 @@ export const HOST_FILTERS = [
 ] as const;
 export type HostFilter = (typeof HOST_FILTERS)[number];
 
-/** Unknown values go to the API, whose error names them. A view or a kind selects its own agents. */
+/**
+ * Builds the API query. Invalid values are passed on, so that the API's error names them. Without a `view` or `kind`
+ * filter, it requests one row per host.
+ */
 export function filterQuery(params: URLSearchParams): string {
   const query = new URLSearchParams();
   for (const name of HOST_FILTERS) {
@@ -130,7 +133,10 @@ const DRIFT_ADVICE = "Review the difference below, or resync the collector to se
 
 type HostAnswer = Pick<Explanation, "next" | "todo" | "waitsFor"> & { badge: BadgeProps; text: string };
 
-/** The API calls every updater unmanageable, except during a first install. For one without a collector, the page says why. */
+/**
+ * The summary at the top of a host's page. Outside a first install, the API reports every updater as `unmanageable`, so
+ * the page gives its own explanation for an updater without a collector.
+ */
 export function answerOf(main: Agent, { verdict, says, next, todo, waitsFor }: Explanation): HostAnswer {
   if (
     main.credential?.refused != null ||

@@ -14,7 +14,7 @@ import { ProgramVersion } from "./host-programs.tsx";
 import css from "./hosts-table.module.css";
 
 const NEAR_END = 50;
-/** Characters that the short UID of a duplicate takes from its name. */
+/** The length of the short UID suffix that is shown after a duplicate host name. */
 const DUPLICATE_SUFFIX = 11;
 
 /** `total` includes the rows that are not loaded yet. */

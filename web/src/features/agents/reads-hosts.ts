@@ -67,7 +67,7 @@ export const readHostConfig = (uid: string) => readPart<AgentConfig>("config", u
 export const readAttempts = (uid: string) => readPart<AgentAttempts>("attempts", uid);
 
 const FLOW_REFRESH_MS = 30_000;
-/** Flow reports have no event, so this query uses a timer. */
+/** This query polls, because no event announces flow reports. */
 export const readHostFlow = (uid: string) =>
   queryOptions({
     queryKey: ["host-flow", uid],

@@ -41,7 +41,7 @@ test.each([
   ["fleet", "fleet edge", ["/fleets/edge"]],
   ["installed", "fleet edge", []],
   ["pin", "ana: see, edge/2", []],
-])("the use %s %j keeps its text and links to %j", (kind, what, links) => {
+])("a release use of kind %s keeps its text %j and links to %j", (kind, what, links) => {
   const parts = needParts({ kind, what });
   expect(parts.map(({ text }) => text).join("")).toBe(what);
   expect(parts.flatMap(({ to }) => to ?? [])).toEqual(links);

@@ -156,7 +156,7 @@ function Missing({ explanation: { lacks, copies } }: { explanation: DepotExplana
   );
 }
 
-/** Only on request, because the depot may be slow or unreachable. */
+/** Queries the depot only on request, because the depot may be slow or unreachable. */
 function LiveStatus({ nodeId }: { nodeId: string }) {
   const query = useQuery(readDepotStatus(nodeId));
   const aside = (

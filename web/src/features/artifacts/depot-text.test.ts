@@ -19,7 +19,7 @@ test.each<[string, Partial<Depot>, string, string]>([
   ["too small", FULL, "warning", "warning"],
   ["incomplete", { whole: 1 }, "partial", "partial"],
   ["removed", { ...DOWN, state: "removed" }, "removed", "ok"],
-])("a depot that is %s", (_name, more, own, ofAll) => {
+])("a depot (%s) gets the expected status and summary", (_name, more, own, ofAll) => {
   expect(depotStatus(depot("d1", more)).state).toBe(own);
   const { state, text } = summarizeDepots(list(depot("d1", more), depot("d2"), depot("d3")));
   expect([state, text.includes("d1")]).toEqual([ofAll, ofAll !== "ok"]);
@@ -35,4 +35,4 @@ test.each([
   [{ by: "ana", reason: "" }, "By ana"],
   [{ by: "ana", reason: "dead", force: true, lost: ["x"], rare: 0 }, "By ana: dead; forced; lost: x"],
   [{ by: "system", reason: "old", drained: true, drainedBy: "ana" }, "Drained by ana: old"],
-])("the detail %j", (detail, text) => expect(eventDetail({ detail })).toBe(text));
+])("formats the event detail %j", (detail, text) => expect(eventDetail({ detail })).toBe(text));

@@ -51,7 +51,7 @@ export function summarizeDepots({ items, minCopies }: DepotList): Summary {
   };
 }
 
-/** One sentence, without its period. */
+/** Describes the risk of removing the depot, in one sentence without a final period. */
 export function removalRisk(explanation: DepotExplanation | undefined): string {
   if (explanation === undefined) return "The effect on its archives is unknown";
   const { safe, lost, rare } = explanation.removal;
@@ -63,7 +63,7 @@ export function removalRisk(explanation: DepotExplanation | undefined): string {
   return `This is not safe: ${risks.length === 0 ? "the depot is unreachable and may return" : risks.join(", and ")}`;
 }
 
-/** The characters of `GET /replication/matrix`. */
+/** The meaning of each cell character in the response of `GET /replication/matrix`. */
 export const CELLS: Readonly<Record<string, Labeled>> = {
   "#": { state: "replicated", label: "On every healthy disk" },
   "+": { state: "partial", label: "On some disks" },

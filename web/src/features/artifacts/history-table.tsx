@@ -14,7 +14,7 @@ import { readHistory } from "./reads-artifacts.ts";
 
 type Entry = ReplicationHistory["items"][number];
 
-/** The digest identifies an archive that no release names any more. */
+/** Falls back to the digest if no release refers to the archive any more. */
 export const ArchiveName = ({ artifacts, sha256 }: { artifacts: readonly string[]; sha256: string }) =>
   artifacts.length > 0 ? (
     <span className="break">{artifacts.join(", ")}</span>

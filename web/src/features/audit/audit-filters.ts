@@ -1,4 +1,4 @@
-/** The audit log's filters, as the URL, the API and the form fields write them. */
+/** Converts the audit log's filters between the URL, the API and the form fields. */
 
 /** URL parameters with their labels. All but `row` are also API parameters. */
 const FILTERS = {
@@ -27,11 +27,11 @@ export function auditQuery(params: URLSearchParams): string {
   return query.toString();
 }
 
-/** `principal "ana" and outcome "refused"`, or "" without filters. */
+/** Describes the filters, such as `principal "ana" and outcome "refused"`. Empty if there are none. */
 export const filterText = (params: URLSearchParams): string =>
   NAMES.flatMap((name) => (params.get(name) ? [`${FILTERS[name]} "${params.get(name)}"`] : [])).join(" and ");
 
-/** `2026-11-29 02:14:07Z`. The audit log is always in UTC. */
+/** Formats a time as `2026-11-29 02:14:07Z`. The audit log is always in UTC. */
 export const timestamp = (at: string): string => `${at.slice(0, 19).replace("T", " ")}Z`;
 
 /** A `datetime-local` field has no time zone. Here it means UTC. */

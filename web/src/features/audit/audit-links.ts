@@ -21,7 +21,7 @@ export function objectLink({ action, object, detail }: Named): string | null {
   return linkOf(kind, names);
 }
 
-/** For depots and agents, the action may name the kind instead of the object. */
+/** Links an object without a `kind/` prefix. The action shows whether it is a depot or an agent. */
 function bareLink(action: string, name: string): string | null {
   if (action.startsWith("depot.")) return pathOf("depots", name);
   return /^agents?\./.test(action) ? pathOf("agents", name) : null;

@@ -44,7 +44,9 @@ describe("object links", () => {
     ["unknown", "/metrics", null],
     // a name stays one path segment
     ["depot.drain", "x?y#z", "/depots/x%3Fy%23z"],
-  ])("%s of %s", (action, object, link) => expect(objectLink({ action, object, detail: {} })).toBe(link));
+  ])("the action %s on the object %s gets the expected link", (action, object, link) =>
+    expect(objectLink({ action, object, detail: {} })).toBe(link),
+  );
   it("links an artifact to its release", () => {
     const detail = { distribution: "otelcol-contrib", version: "0.162.0" };
     expect(objectLink({ action: "artifact.verify", object: "0190a000", detail })).toBe(

@@ -19,7 +19,9 @@ type Props = { fleet: string; n: number; compact?: boolean };
 export const RolloutChanges = (props: Props) => <Loaded key={`${props.fleet}/${props.n}`} {...props} />;
 
 const NEXT_STEP_MS = 500;
-/** A catch-up replaces its targets without changing their number. */
+/**
+ * A catch-up is polled, because its targets can change while their count, which is in the query key, stays the same.
+ */
 const CATCH_UP_MS = 30_000;
 
 function Loaded({ fleet, n, compact = false }: Props) {

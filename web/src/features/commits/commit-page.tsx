@@ -1,4 +1,4 @@
-/** One commit, and how far it has come in each fleet. */
+/** One commit, and its rollout progress in each fleet. */
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { CommitFleet, CommitStatus } from "../../../../src/domain/api-schemas/commit.ts";
@@ -51,7 +51,7 @@ export function CommitPage() {
   const query = useQuery({
     queryKey: ["commit", commit],
     queryFn: ({ signal }) => get<CommitStatus>(`/commits/${commit}`, signal),
-    // No single event covers the sync, the planner and the hosts.
+    // Poll, because no single event covers the sync, the planner and the hosts.
     refetchInterval: 5_000,
     enabled: isId,
   });

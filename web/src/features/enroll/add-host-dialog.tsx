@@ -14,7 +14,7 @@ import css from "./enroll.module.css";
 type Added = Enrollment | Watching;
 
 export function AddHostDialog({ fleet, onClose }: { fleet: string; onClose: () => void }) {
-  // The only copy of the token. It ends with the dialog.
+  // The only copy of the token. It is discarded when the dialog closes.
   const [enrollment, setEnrollment] = useState<Added>();
   const [revokeError, setRevokeError] = useState<string>();
   // A promise, because the user can close the dialog before the server has answered.
@@ -64,7 +64,7 @@ export function AddHostDialog({ fleet, onClose }: { fleet: string; onClose: () =
 
 type FormsProps = { fleet: string; onSent: (answer: Promise<Added | undefined>) => void; onCancel: () => void };
 
-/** Watching comes first, except from a fleet's page, because watched hosts join no fleet. */
+/** Defaults to watching a collector, except when opened for a fleet, because watched hosts join no fleet. */
 function Forms({ fleet, ...handlers }: FormsProps) {
   const [isWatching, setIsWatching] = useState(fleet === "");
   const choice = (value: boolean, label: string) => (

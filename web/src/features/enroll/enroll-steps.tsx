@@ -5,7 +5,7 @@ import type { Snippet } from "./enroll-queries.ts";
 import { defaultChoices, enrollCommand, type CommandChoices } from "./enroll-command.ts";
 import css from "./enroll.module.css";
 
-/** `token`: one that was just created. Without it, the steps ask for an existing token. */
+/** `token` is a token that was just created. Without it, the steps ask for an existing token. */
 type Props = { enroll: Snippet["enroll"]; token?: { name: string; token: string }; onTokenCopied?: () => void };
 
 export function EnrollSteps({ enroll, token, onTokenCopied }: Props) {

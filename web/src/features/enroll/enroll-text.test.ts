@@ -27,7 +27,7 @@ it.each(["", "edge", "a".repeat(63)])("the default token name for the fleet %j i
   expect(newEnrollmentToken.safeParse({ name }).success).toBe(true);
 });
 
-it("reads one label per line, and names a line that is none", () => {
+it("parses one label per line, and names an invalid line in its error", () => {
   const labels = parseLabels("site=fra\r\n\n  tier = a=b \n");
   expect(labels).toEqual({ site: "fra", tier: "a=b" });
   expect(labelLines(labels)).toEqual(["site=fra", "tier=a=b"]);

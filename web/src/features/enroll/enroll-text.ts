@@ -3,7 +3,7 @@ import { Problem } from "../../api/api.ts";
 
 export const DEFAULT_DISTRIBUTION = "otelcol-contrib";
 
-/** Replaces the server's placeholder. */
+/** Inserts the token in place of the server's placeholder. */
 export const withToken = (text: string, token: string): string => text.replaceAll("<enrollment token>", () => token);
 
 export const TOKEN_NAME_FIELD = {

@@ -119,7 +119,7 @@ export function useCreateToken() {
       return created;
     } catch (thrown) {
       const failure = failureText("Creating the token", problemOf(thrown));
-      // A corrected form is a new request.
+      // The user will correct the form, which makes it a new request that needs a new key.
       if (!failure.canRetry) setIdempotencyKey(newIdempotencyKey());
       setError(failure.text);
       return undefined;

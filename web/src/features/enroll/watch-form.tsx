@@ -1,4 +1,7 @@
-/** The first step of watching a collector: where it runs, and the lists that the snippet must keep. */
+/**
+ * The first step of watching a collector: how it is configured, and the existing configuration that the snippet must
+ * preserve.
+ */
 import { useState, type FormEvent } from "react";
 import type { z } from "zod";
 import type { watchSnippetResponse } from "../../../../src/domain/api-schemas/watch-snippet.ts";

@@ -1,4 +1,4 @@
-/** A fleet that has stopped delivering or receiving data, with the rollback of the rollout that began it. */
+/** Warns that a fleet has stopped delivering or receiving data, and offers to roll back the suspected rollout. */
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";
 import { Callout } from "../../ui/callout.tsx";

@@ -4,7 +4,7 @@ export const fleetPath = (name: string): string => `/fleets/${encodeURIComponent
 
 export const agentsLink = (filter: Record<string, string>): string => `/agents?${new URLSearchParams(filter)}`;
 
-/** The host list, filtered to exactly the collectors that a number counts. */
+/** Links to the host list, filtered to a fleet's collectors so that it matches the fleet's counts. */
 export const collectorsLink = (fleet: string, filter: Record<string, string> = {}): string =>
   agentsLink({ kind: "collector", fleet, ...filter });
 

@@ -1,4 +1,4 @@
-/** The first tab of a fleet: what runs here? */
+/** A fleet's Overview tab: health, versions, data flow and pipelines. */
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";

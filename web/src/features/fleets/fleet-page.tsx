@@ -145,7 +145,7 @@ function DesiredState({ fleet }: { fleet: Fleet }) {
 /** Shown unless the fleet is in sync. A blocked fleet or an active rollout comes with that rollout's controls. */
 function StatusCallout({ fleet }: { fleet: Fleet }) {
   const { name, held } = fleet;
-  // An incident has its own callout, which stands for the hosts that have stopped.
+  // An incident has its own callout, which already covers the hosts that are not delivering or receiving.
   const { state, label, detail } = statusOfHosts(
     fleet.incident === undefined ? fleet : { ...fleet, notDelivering: 0, notReceiving: 0 },
   );

@@ -51,7 +51,7 @@ function GraphAndCode({ config, flow, variants, isMixed }: Props) {
   const stages = useMemo(() => stagesOf(config), [config]);
   const selected = stages.flatMap(nodesIn).find(({ key }) => key === selectedKey);
   const isApplied = config.source === "applied";
-  // Rates that could not be refreshed, or that another configuration produced, would pass for the present.
+  // Hide rates that are stale or that another configuration produced, because they would look current.
   const measured = isApplied && flow.error === null && flow.data?.hosts.reporting ? flow.data : undefined;
   const host = <Link to={hostPath(config.agent.uid)}>{config.agent.hostName || config.agent.uid}</Link>;
   if (config.yaml === null)
@@ -104,7 +104,7 @@ function describeNode(node: PipelineNode, flow: FleetFlow | undefined): string {
 
 const MAX_LISTED = 20;
 
-/** Says which hosts the rates come from, or why there are none. */
+/** Shows which hosts the rates come from, or why there are none. */
 function Coverage({ flow, stages, isMixed }: Pick<Props, "flow" | "isMixed"> & { stages: readonly Stages[] }) {
   if (flow.error !== null) return <LoadError error={flow.error} what="rates" retry={() => void flow.refetch()} />;
   if (flow.data === undefined) return null;

@@ -39,7 +39,7 @@ export const readFlow = (name: string) =>
     queryFn: ({ signal }) => get<FleetFlow>(`${fleetPath(name)}/flow`, signal),
   });
 
-/** The key changes when a configuration rollout starts or ends, so that neither waits for the timer. */
+/** The key changes when a configuration rollout starts or ends, which refetches without waiting for the timer. */
 export const readCommits = ({ name, commit, configPending }: Fleet) =>
   queryOptions({
     queryKey: ["fleet-commits", name, commit, configPending > 0],
@@ -53,7 +53,7 @@ export const readCommits = ({ name, commit, configPending }: Fleet) =>
 export const readPipelines = (name: string, { state, example: { uid, hash } }: CommitGroup) =>
   queryOptions({
     queryKey: ["fleet-pipelines", name, uid, state, hash],
-    // The host may have changed before an earlier request with this key was answered.
+    // A cached response may not match its key, if the host's configuration changed during that request.
     staleTime: 0,
     placeholderData: keepPreviousData,
     queryFn: ({ signal }) => get<Pipelines>(`${fleetPath(name)}/pipelines?agent=${uid}`, signal),

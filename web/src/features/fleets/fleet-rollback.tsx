@@ -59,7 +59,7 @@ function RollbackDialog({ fleet, disabledReason, onResult, onClose }: DialogProp
   const { data: preview, refetch } = useQuery(readRollbackPreview(previewPath));
   const send: Action["send"] = async (form, key) => {
     const body = { ...reasonOf(form), ...(to !== "" && { to: Number(to) }), rollout: preview?.rollout ?? undefined };
-    // Another destination is another request, not a repetition.
+    // The idempotency key includes the rollback target, because another target is a different request.
     const answer = await sendChange<ControlAnswer>("POST", path, body, `${key}-${to}`).catch((error: unknown) => {
       // A newer rollout may have started since the preview.
       void refetch();

@@ -39,6 +39,6 @@ test.each<[string, object, string]>([
   ["any version, if Git specifies none", { wants: null, onWanted: 0 }, "ok"],
   ["a pending configuration", { configPending: 1 }, "warning"],
   ["drift", { drift: 1 }, "warning"],
-])("%s", (_, change, state) => {
+])("a fleet gets the expected status: %s", (_, change, state) => {
   expect(fleetStatus({ ...IN_SYNC, ...change } as Fleet).state).toBe(state);
 });

@@ -25,7 +25,10 @@ export function fleetStatus(fleet: Fleet): FleetStatus {
   return { state: "error", label: incidentLabel(incident), detail: sentence(incident.message) };
 }
 
-/** The most important fact first. A fleet is in sync only if its hosts say so, and some of them are connected. */
+/**
+ * Returns the most important status that applies. A fleet is in sync only if all hosts reported the desired state and
+ * at least one is connected.
+ */
 export function statusOfHosts(fleet: Fleet): FleetStatus {
   const { held, agents, connected, healthy, renderErrors, notDelivering = 0, notReceiving = 0, outOfSync = [] } = fleet;
   const rollout = activeRollout(fleet);

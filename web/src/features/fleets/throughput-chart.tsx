@@ -13,7 +13,7 @@ import { endsOf, markersOf, seriesOf } from "./throughput-series.ts";
 import css from "./fleet-page.module.css";
 
 export function ThroughputChart({ fleet: { name, incident } }: { fleet: Fleet }) {
-  // An incident would be a sliver at the edge of 30 days.
+  // Default to 24 hours during an incident, which would be barely visible in a 30-day chart.
   const [hours, setHours] = useState(incident === undefined ? 720 : 24);
   const query = useQuery(readFlowHistory(name, hours));
   const picker = <RangePicker label="Throughput range" hours={hours} onChange={setHours} />;

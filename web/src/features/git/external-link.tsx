@@ -1,4 +1,7 @@
-/** A link to another site. It opens a new tab, so that an open dialog keeps its input. Other URLs stay text. */
+/**
+ * A link to another site. It opens a new tab, so that an open dialog keeps its input. Without an HTTP(S) URL, it
+ * renders plain text.
+ */
 import type { ReactNode } from "react";
 
 export const ExternalLink = ({ url, children }: { url: string | null; children: ReactNode }) =>

@@ -68,7 +68,7 @@ test.each<[string, Partial<GitStatus>, string, RegExp, string | null]>([
   ["the head is not validated yet", { seenCommit: REJECTED }, "run", /4be1c02\n.*91d07aa/, null],
   ["the first commit is not validated yet", { state: "never", appliedCommit: null }, "run", /91d07aa\n\D+$/, null],
   ["nothing was fetched", { state: "never", appliedCommit: null, seenCommit: null }, "idle", /^\D+$/, null],
-])("the sync summary when %s", (_name, more, tone, values, rejectedAt) => {
+])("the sync summary has the expected tone and text when %s", (_name, more, tone, values, rejectedAt) => {
   const summary = syncSummary(git(more));
   expect(summary).toMatchObject({ tone, rejectedAt });
   expect(`${summary.title}\n${summary.detail}`).toMatch(values);
@@ -103,7 +103,7 @@ describe("the lines around an issue", () => {
     ["  selector: {a: b}", 13, "{"],
     ["  cut …", 300, ""],
     ["", 1, ""],
-  ])("%j at column %i marks %j", (text, column, word) => expect(marked(text, column)).toBe(word));
+  ])("in the line %j, an issue at column %i marks %j", (text, column, word) => expect(marked(text, column)).toBe(word));
 
   test("keep their numbers and all of their text", () => {
     const lines = excerptLines({ excerpt: { first: 11, lines: ["  a: 1", "  b: 2 # x"] }, line: 12, column: 6 });

@@ -22,7 +22,7 @@ export const objectPath = ({ kind, name }: { kind: string; name: string }): stri
 /** The sync status and a plan list at most this many issues. */
 const MAX_ISSUES = 1_000;
 
-/** `2 errors, 1 warning` */
+/** Counts issues by severity, such as `2 errors, 1 warning`. */
 export function issueCounts(issues: readonly Pick<GitIssue, "severity">[]): string {
   if (issues.length >= MAX_ISSUES) return `${plural(MAX_ISSUES, "issue")} or more`;
   const errors = issues.filter(({ severity }) => severity === "error").length;
@@ -79,14 +79,14 @@ export function syncSummary(git: GitStatus): SyncSummary {
   return summary("ok", `Commit ${shortCommit(seenCommit)} is applied`, detail);
 }
 
-/** `2 added, 1 removed` */
+/** Summarizes a commit's object changes, such as `2 added, 1 removed`. */
 export function changeText(change: AppliedCommit["change"]): string {
   if (change === null) return "Not recorded";
   const parts = (["added", "changed", "removed"] as const).filter((part) => change[part] > 0);
   return parts.map((part) => `${number(change[part])} ${part}`).join(", ") || "None";
 }
 
-/** As `myrctl gitops issues` prints it. */
+/** Formats an issue as `myrctl gitops issues` does. */
 export const issueAsText = ({ file, line, column, severity, message, code, hint }: GitIssue): string =>
   `${file}:${line}:${column}: ${severity}: ${message} (${code})${hint === undefined ? "" : `; ${hint}`}`;
 

@@ -15,6 +15,6 @@ test.each<[string | null, string, number | undefined, string | null]>([
   [COMMIT, "", 1, null],
   [COMMIT, "../a.yaml", 1, null],
   [null, "a.yaml", 1, null],
-])("at commit %s, %j line %s is at %s", (commit, path, line, url) => {
+])("at commit %s, the file %j with line %s has the URL %s", (commit, path, line, url) => {
   expect(fileUrl(links, commit, path, line)).toBe(url);
 });

@@ -54,7 +54,9 @@ test.each<[Partial<Plan>, RegExp]>([
   ],
   [{ fleets: [fleet({})], revision: "4be1c02000" }, /^Commit 4be1c02 .* no rollout/],
   [{ valid: false }, /rejected/],
-])("the summary of plan %#", (more, values) => expect(planSummary(plan(more))).toMatch(values));
+])("the summary of a plan states what it would do (case %#)", (more, values) =>
+  expect(planSummary(plan(more))).toMatch(values),
+);
 
 test("a fleet is unaffected if it has no rollout and skips no host", () => {
   expect(isUnaffected(fleet({ outcome: "nothing" }))).toBe(true);

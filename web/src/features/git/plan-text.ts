@@ -37,7 +37,7 @@ export function planSummary(plan: Plan): string {
   return `${planName(plan)} would start ${plural(rollouts.length, "rollout")} for ${number(hosts)} of ${plural(plan.agents, "host")}${others}`;
 }
 
-/** `12 upgrades, 3 configuration changes`. The counts include hosts that cannot be updated now. */
+/** Returns text such as `12 upgrades, 3 configuration changes`. The counts include hosts that cannot be updated now. */
 export function changeCounts({ up, down, configs }: FleetPlan): string {
   const counts = [
     [up, "upgrade"],

@@ -1,4 +1,4 @@
-/** A card per fleet, the most urgent first. A long list gets a filter and is shown in steps. */
+/** A card per fleet, the most urgent first. A long list gets a filter and a "Show more" button. */
 import { useState } from "react";
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";

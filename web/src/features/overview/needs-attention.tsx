@@ -28,7 +28,7 @@ const RolloutLink = (rollout: RolloutId) => (
   </Link>
 );
 
-// The dialogs bring the diff and the charts, which the first page must not load up front.
+// Loaded lazily, because the dialogs import the diff and chart code, which would slow the first page.
 const RolloutActions = lazy(() =>
   import("../rollouts/rollout-actions.tsx").then(
     (module) => ({ default: module.RolloutActions }),
@@ -36,7 +36,7 @@ const RolloutActions = lazy(() =>
   ),
 );
 
-/** Each visible rollout costs a request, so a long list is shown in steps. */
+/** Each visible rollout costs a request, so a long list is revealed this many items at a time. */
 const STEP = 8;
 
 export function NeedsAttention({ attention: { needs, unlisted, isComplete } }: { attention: Attention }) {

@@ -24,7 +24,7 @@ export const GIT_NEED = "git";
 
 type Subject = Omit<Need, "detail" | "since">;
 
-/** A rollout's controls are the advice, so the server's suggestion is left out. */
+/** Omits the server's advice, because the row shows the rollout's controls instead. */
 function rollout(state: string, { fleet, n, subject }: ServerNeed): Subject {
   const key = `rollout ${subject}`;
   if (fleet === null || n === null) return { key, state, title: subject, to: "/rollouts", action: "View rollouts" };

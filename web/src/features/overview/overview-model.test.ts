@@ -58,7 +58,7 @@ describe("the server's items", () => {
       ["silent", "/depots/depot%203", "link"],
     ]);
   });
-  it.each(NEED_KINDS)("%s has an icon", (kind) => {
+  it.each(NEED_KINDS)("of kind %s have an icon", (kind) => {
     const [row] = needsOf([need(kind, "a b c", { fleet: "a", n: 1 })]);
     expect(statusOf(row?.state ?? "").shape).not.toBe("unknown");
   });
@@ -99,7 +99,7 @@ describe("hosts with the same problem", () => {
   });
 });
 
-describe("all clear", () => {
+describe("the overview's all-clear state", () => {
   const read = <T>(data: object): Source<T> => ({ data: data as T, error: null });
   const overview = { needs: [], needsTotal: 0, firstInstalls: [], notices: 0 };
   const system = { temporal: { reachable: true, failingWorkflows: [] }, workers: [{}] };
@@ -109,7 +109,7 @@ describe("all clear", () => {
     system: read<System>(system),
   };
 
-  it("holds when every source was read and reports nothing", () =>
+  it("applies when every source was read and reports no problem", () =>
     expect(attentionOf(clear)).toEqual({ needs: [], unlisted: 0, isComplete: true }));
   it.each(["overview", "fleets", "system"] as const)(
     "is unknown while %s is unread, or its last read failed",
@@ -124,7 +124,7 @@ describe("all clear", () => {
     ["/system", { system: read({ ...system, temporal: { reachable: true, failingWorkflows: [{}] } }) }],
     ["/notices", { overview: read({ ...overview, notices: 2 }) }],
     ["/agents?view=no_collector", { overview: read({ ...overview, firstInstalls: [{ state: "failed", hosts: 1 }] }) }],
-  ])("ends with a problem that leads to %s (%#)", (to, changed) =>
+  ])("gives way to an item that links to %s (%#)", (to, changed) =>
     expect(attentionOf({ ...clear, ...changed }).needs).toMatchObject([{ to }]),
   );
   it("counts the items that the server left out", () => {

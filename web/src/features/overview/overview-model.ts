@@ -11,7 +11,7 @@ export type Attention = {
   needs: Need[];
   /** Items that the server counted but did not list. */
   unlisted: number;
-  /** Only a complete result can say that nothing needs attention. */
+  /** True if every source loaded without error. Only then does an empty list mean that nothing needs attention. */
   isComplete: boolean;
 };
 

@@ -27,7 +27,7 @@ export function Overview() {
   const watched = overview.data?.counts.watched ?? 0;
   const actions = (
     <>
-      {/* A narrow screen has no room for it in the header. */}
+      {/* On a narrow screen, the top bar has no room for the freeze button. */}
       {useNarrow() && <FreezeButton />}
       {overview.data !== undefined && setup?.hasHost !== false && <AddHostButton />}
     </>
@@ -49,7 +49,7 @@ export function Overview() {
   );
 }
 
-/** Says that a query is loading or has failed. Its data is spread over the page. */
+/** Shows only a query's loading or error state. Other components render its data. */
 const Status = ({ query, what }: { query: UseQueryResult; what: string }) => (
   <Read query={query} what={what}>
     {() => null}

@@ -12,7 +12,6 @@ import { Since } from "../../ui/time.tsx";
 import { readFailures } from "../targets/reads-targets.ts";
 import css from "./causes.module.css";
 
-/** For a rollout that has failures. */
 export function FailuresCard({ rollout }: { rollout: Rollout }) {
   const query = useQuery(readFailures(rollout.fleet, rollout.n));
   const { failures, counted, allowed } = rollout;

@@ -5,7 +5,7 @@ import { labelOf } from "../../format/labels.ts";
 import { HOLD_LABELS, repeatsState } from "./rollout-text.ts";
 
 type Item = RolloutLog["items"][number];
-/** `detail` is empty if the title says it all. */
+/** `detail` is empty if there is nothing to add to the title. */
 type Entry = { title: string; detail: string };
 
 const lower = (id: string): string => labelOf(id).toLowerCase();

@@ -8,7 +8,7 @@ import type { RolloutLog, RolloutPage, RolloutState } from "../../api/api-types.
 
 export type NextWave = z.output<typeof nextWave>;
 
-/** Never served from the cache, because no event of the rollout says that a host went offline. */
+/** Never served from the cache, because no rollout event announces that a host went offline. */
 export const readNextWave = (fleet: string, n: number) =>
   queryOptions({
     queryKey: ["rollout", fleet, n, "next-wave"],
@@ -18,7 +18,10 @@ export const readNextWave = (fleet: string, n: number) =>
 
 export type Preview = z.output<typeof rollbackPreview>;
 
-/** Read anew for each dialog. Events do not refresh it: it reads every host, and the user confirms what they have read. */
+/**
+ * Fetched each time a dialog opens. Events do not refresh it, because the server reads every host for it, and it must
+ * not change while the user confirms it.
+ */
 export const readRollbackPreview = (path: string) =>
   queryOptions({
     queryKey: ["rollback-preview", path],

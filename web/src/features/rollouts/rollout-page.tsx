@@ -28,11 +28,11 @@ import { displayState, hasAnalysis } from "./rollout-text.ts";
 import { Timeline } from "./timeline/timeline.tsx";
 import css from "./rollout.module.css";
 
-/** The state and the controls must not wait for the syntax highlighter. */
+/** Loaded on demand, so that the state and the controls do not wait for the syntax highlighter. */
 const RolloutChanges = onDemand("changes", async () => (await import("../changes/rollout-changes.tsx")).RolloutChanges);
 
 const CRUMBS = [{ to: "/rollouts", name: "Rollouts" }];
-/** 400: the URL cannot name a rollout. */
+/** The API returns 400 if the URL has an invalid fleet name or rollout number. */
 const NOT_FOUND = [400, 404];
 
 export function RolloutView() {

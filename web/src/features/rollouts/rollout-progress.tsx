@@ -1,4 +1,4 @@
-/** How far a rollout has come, as a bar. */
+/** A rollout's progress bar. */
 import type { HostCounts, RolloutSummary } from "../../api/api-types.ts";
 import { number, plural } from "../../format/counts.ts";
 import { ShareBar } from "../../ui/share-bar.tsx";
@@ -14,7 +14,7 @@ export function ProgressBar({ label, of, legend = false, linksToHosts = false }:
   return <ShareBar label={label} parts={parts} legend={legend} />;
 }
 
-/** For list items and cards. */
+/** The progress bar with a one-line summary, for list items and cards. */
 export function RolloutProgress({ rollout }: { rollout: Pick<RolloutSummary, "hosts" | "total"> }) {
   const { total, hosts } = rollout;
   if (total === 0) return <span className="muted">No hosts</span>;

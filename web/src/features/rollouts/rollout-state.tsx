@@ -71,7 +71,7 @@ const Next = ({ rollout: { next } }: Props) =>
 
 type Entry = NonNullable<Rollout["endedBy"]>;
 
-/** Leaves out a reason that the rollout's own already contains. */
+/** Who set a hold or ended the rollout, when and why. Omits the reason if `rollout.reason` already contains it. */
 const Cause = ({ entry: { by, at, reason }, rollout }: Props & { entry: Entry }) => (
   <>
     {by === "system" ? "automatically" : `by ${by}`}, <Since at={at} />

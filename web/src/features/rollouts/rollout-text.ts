@@ -5,7 +5,7 @@ import { labelOf } from "../../format/labels.ts";
 
 type Shown = { state: string; label: string };
 
-/** For a `Badge`. */
+/** The state and label for a rollout's `Badge`, taking its substate into account. */
 export function displayState({
   state,
   substate,
@@ -48,7 +48,7 @@ export const HOLD_LABELS: Record<keyof Rollout["holds"], string> = {
 
 /** The server uses one code for a missing archive and for a missing earlier configuration. */
 export function noRollbackText({ version, ending }: Rollout, { code, count }: Rollout["noWayBack"][number]): string {
-  // A rollback also uses it for a refused downgrade.
+  // In a rollback, that code can also mean a refused downgrade, so name no cause.
   if (ending === "rollback") return `${plural(count, "host")} could not be rolled back. Each host's page says why.`;
   const missing = `no ${version === null ? "" : "signed archive of the previous version, or no "}earlier configuration`;
   return `${plural(count, "host")} cannot be rolled back by the server: ${code === "no_way_back" ? `it has ${missing}` : labelOf(code)}.`;
@@ -57,7 +57,7 @@ export function noRollbackText({ version, ending }: Rollout, { code, count }: Ro
 export const hasAnalysis = ({ waves }: Rollout): boolean =>
   waves.some(({ analysis = [] }) => analysis.some(({ state }) => state !== "pending"));
 
-/** Reasons for doubt, and whatever would keep the approved wave from starting at once. */
+/** Warnings for an approver: problems so far, and anything that would delay the approved wave. */
 export function approvalWarnings(rollout: Rollout): string[] {
   const { failures, regressed, updatedOffline = 0, holds, freezes, window, waves } = rollout;
   const wave = waves.find(({ state }) => state === "waiting_approval");

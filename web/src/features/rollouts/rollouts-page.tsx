@@ -77,7 +77,7 @@ export function Rollouts() {
   const fleet = params.get("fleet") ?? "";
   const show = params.get("show") ?? "";
   const view = isView(show) ? show : "all";
-  // The server rejects a name that no fleet can have, as while it is being typed.
+  // The server rejects an invalid fleet name, and a partly typed name can be invalid.
   const isFleetName = /^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)?$/.test(fleet);
   const query = useInfiniteQuery({ ...readRolloutList({ ...VIEWS[view], fleet }), enabled: isFleetName });
   const set = useSetFilter();

@@ -7,7 +7,7 @@ test.each([
   [{ database: true, temporal: false }, "warning"],
   [{ database: false, temporal: true }, "error"],
   [{ database: false, temporal: false }, "error"],
-])("%j is %s", (checks, state) => {
+])("the readiness checks %j give the state %s", (checks, state) => {
   const readiness = { ready: checks.database, degraded: !checks.temporal, failingWorkflows: 0, draining: null };
   expect(summarizeReadiness({ ...readiness, ...checks }).state).toBe(state);
 });

@@ -21,7 +21,7 @@ import { Commit } from "../git/commit.tsx";
 import { summarizeReadiness } from "./readiness.ts";
 import { PermittedLink } from "../../ui/permitted-link.tsx";
 
-/** The key starts with `system`, so that both are refetched together. */
+/** The key starts with `system`, so that readiness is refetched together with the system status. */
 const readReadiness = queryOptions({ queryKey: ["system", "ready"], queryFn: ({ signal }) => getReadiness(signal) });
 
 export function SystemView() {
@@ -150,7 +150,10 @@ const Workers = ({ workers }: Pick<System, "workers">) => (
   </Card>
 );
 
-/** Each filter of the host list matches exactly the agents that were counted. That list cannot mix both kinds. */
+/**
+ * `filter` makes the host list show exactly the counted agents. `connected` has none, because the list cannot show
+ * collectors and updaters as separate rows together.
+ */
 const COUNTS: readonly { name: keyof System["counts"]; label: string; filter?: string }[] = [
   { name: "collectors", label: "Collectors", filter: "kind=collector" },
   { name: "healthyCollectors", label: "Healthy collectors", filter: "kind=collector&connected=true&healthy=true" },
@@ -162,7 +165,7 @@ const COUNTS: readonly { name: keyof System["counts"]; label: string; filter?: s
 ];
 
 function Agents({ counts }: Pick<System, "counts">) {
-  // Zero healthy collectors out of many is news. The other zeros are not.
+  // Hide zero counts, except zero healthy collectors while collectors exist.
   const shown = COUNTS.filter(({ name }) => counts[name === "healthyCollectors" ? "collectors" : name] > 0);
   return (
     <Section id="agents" title="Agents" plain>
@@ -197,7 +200,7 @@ const FAILING_COLUMNS: readonly Column<System["temporal"]["failingWorkflows"][nu
   },
   { title: "Error", cell: ({ error }) => <span className="break">{error}</span> },
 ];
-/** The API's limit. */
+/** The API lists at most this many failing workflows. */
 const MAX_FAILING = 100;
 
 function FailingWorkflows({ temporal: { failingWorkflows: rows, checkedAt } }: Pick<System, "temporal">) {

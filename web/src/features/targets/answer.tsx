@@ -1,4 +1,4 @@
-/** The answer at the top of a host's or target's page: the state, its cause, and what happens next. */
+/** The summary at the top of a host's or target's page: the state, its cause, and what happens next. */
 import type { ReactNode } from "react";
 import type { Target } from "../../api/api-types.ts";
 import { statusOf } from "../../format/status.ts";

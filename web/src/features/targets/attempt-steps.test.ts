@@ -30,11 +30,11 @@ const rows = (it: Attempt, offers: Offer[] = [OFFER]) =>
   stepsOf(it, offers, T0 + 130_000).map(({ name, status, tookMs }) => [name, status, tookMs]);
 
 describe("the steps of an attempt", () => {
-  it("are those of the contract, in its order; a rollback only if it was reported", () => {
+  it("follow the updater contract's order, and include a rollback only if it was reported", () => {
     const names = stepsOf(attempt("offered", []), [OFFER], T0).map(({ name }) => name);
     expect(names).toEqual(["offered", ...STEPS.filter((it) => it !== "rolling_back"), "health_wait"]);
   });
-  it("say what runs and since when, and what is to come", () => {
+  it("show the running step with its duration, and later steps as pending", () => {
     expect(rows(attempt("downloading", [step("downloading", "running", 10, 60)]))).toEqual([
       ["offered", "done", 2_000],
       ["downloading", "running", 120_000],
@@ -45,7 +45,7 @@ describe("the steps of an attempt", () => {
       ["health_wait", "pending", null],
     ]);
   });
-  it("say where it failed and that the rest was skipped, and show the rollback", () => {
+  it("show the failed step, the rollback and the skipped health wait", () => {
     const failed = attempt(
       "rolled_back",
       [
@@ -65,7 +65,7 @@ describe("the steps of an attempt", () => {
       ["health_wait", "skipped", null],
     ]);
   });
-  it("of a configuration only are the server's", () => {
+  it("include only server steps for a configuration change", () => {
     expect(rows(attempt("applying", []), [CONFIG])).toEqual([
       ["offered", "done", 2_000],
       ["applying", "running", 30_000],
@@ -78,7 +78,7 @@ describe("the steps of an attempt", () => {
       null,
     ]);
   });
-  it("say that nothing was offered yet, or not sent", () => {
+  it("show an offer that is not yet opened or not yet sent", () => {
     expect(rows(attempt("pending", [], { offeredAt: null }), [])).toEqual([
       ["offered", "pending", null],
       ["health_wait", "pending", null],

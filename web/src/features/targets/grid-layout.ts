@@ -105,7 +105,7 @@ export const groupByWave = (rows: readonly Row[]): WaveRows[] =>
 export type Layout = { cell: number; columns: number; height: number };
 const PREFERRED_HEIGHT = 120;
 const MAX_CELL = 20;
-/** Shapes are hard to tell apart below 6 px. Hosts without a wave have not started, so theirs can be smaller. */
+/** Shapes are hard to tell apart below 6 px. Hosts without a wave have not started, so their cells can be smaller. */
 const MIN_CELL = { started: 6, waiting: 3 };
 
 export function layoutOf({ wave, rows }: WaveRows, width: number): Layout {

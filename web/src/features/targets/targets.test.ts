@@ -81,14 +81,14 @@ describe("filtering targets by the URL", () => {
     ["wave=-1", []],
     ["failure=perhaps", []],
     ["cause=preflight", []],
-  ])("%s", (query, hosts) => expect(shown(query)).toEqual(hosts));
+  ])("the query '%s' selects the expected hosts", (query, hosts) => expect(shown(query)).toEqual(hosts));
   it("describes the active filters, including unknown values", () => {
     expect(filterText(filter("phase=failed&wave=2&host=us"))).toMatch(/Failed.*3.*"us"/);
     expect(filterText(filter("group=k1"), new Map([["k1", "preflight: x"]]))).toContain("preflight: x");
     expect(filterText(filter("phase=novel&wave=x"))).toMatch(/phase novel.*wave x/);
     expect(filterText(filter("other=1"))).toBe("");
   });
-  it("asks the server for groups, and for everything of a rollout that is larger than a page", () => {
+  it("always sends the group filter to the server, and all filters if the rollout exceeds one page", () => {
     const all = filter("phase=failed,pending&wave=2&class=health&failure=true&host=us&group=k1");
     expect(queryOf(all, false)).toBe("?group=k1");
     expect(queryOf(all, true)).toBe("?group=k1&phase=failed%2Cpending&wave=2&class=health&host=us&failure=true");
@@ -102,12 +102,14 @@ describe("text of a target", () => {
     ["timeout", "no step for 30 min", "timeout: no step for 30 min"],
     ["timeout", "", "timeout"],
     [null, "something", "something"],
-  ])("%s with %s names the cause once: %s", (cause, error, text) => expect(withCause(cause, error)).toBe(text));
+  ])("the cause %s with the error '%s' is named only once: %s", (cause, error, text) =>
+    expect(withCause(cause, error)).toBe(text),
+  );
   it.each([
     ["us-web-017", 10, "us-web-017"],
     ["us-web-017", 9, "us-w…-017"],
     ["abcdefghijklmnopqrstuvwxyz", 11, "abcde…vwxyz"],
-  ])("%s in %d characters is %s", (name, most, cut) => {
+  ])("%s shortened to %d characters is %s", (name, most, cut) => {
     expect(cutMiddle(name, most)).toBe(cut);
     expect(cut.length).toBeLessThanOrEqual(most);
   });

@@ -1,4 +1,4 @@
-/** A list that starts with its first items. */
+/** A list that shows only its first items until the user expands it. */
 import { useState, type ReactElement } from "react";
 import { number } from "../../format/counts.ts";
 import css from "./watched.module.css";

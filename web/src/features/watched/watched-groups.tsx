@@ -43,7 +43,7 @@ export function Outliers({ groups }: { groups: readonly Group[] }) {
   );
 }
 
-/** With few groups, they start open, and do not repeat the outliers and findings above them. */
+/** With at most this many groups, all but the outliers start expanded, and they do not repeat the findings above. */
 const FEW = 3;
 
 export function Groups({ report: { groups, omitted }, opened }: { report: Report; opened: string | null }) {

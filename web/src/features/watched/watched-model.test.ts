@@ -3,7 +3,7 @@ import * as myrctl from "../../../../src/domain/explain/summarize-watched.ts";
 import { MANY_GROUPS, TWO_GROUPS } from "../../../../test/support/rows/watched-reports.ts";
 import * as page from "./watched-model.ts";
 
-test("the page concludes the same as myrctl", () => {
+test("the page derives the same findings and differences as myrctl", () => {
   const conclusions = ({ shareFindings, differencesOf }: typeof page | typeof myrctl) =>
     [TWO_GROUPS.groups, MANY_GROUPS.groups.slice(0, 15)].map((groups) => ({
       findings: shareFindings(groups, (it) => [...it.findings, ...it.upgrade]),

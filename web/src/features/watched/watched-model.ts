@@ -1,4 +1,7 @@
-/** What the page concludes from the report on watched collectors. Pure. Its test compares it with myrctl's. */
+/**
+ * Derives findings and differences from the report on watched collectors. Pure. A test checks that myrctl derives the
+ * same.
+ */
 import type { WatchedReport, WatchedReportGroup } from "../../../../src/domain/api-schemas/watched.ts";
 import { plural } from "../../format/counts.ts";
 
@@ -18,7 +21,10 @@ export const buildOf = ({ serviceName, version }: Group): string =>
 export const keyOfFinding = ({ code, path, message, breaks }: Finding): string =>
   JSON.stringify([code, path, message, breaks]);
 
-/** Each finding once, with the groups that have it. Those that stop a collector come first, then the most common. */
+/**
+ * Lists each finding once, with the groups that have it. Findings that break a collector come first, then the most
+ * common.
+ */
 export function shareFindings(groups: readonly Group[], of: (group: Group) => readonly Finding[]): SharedFinding[] {
   const shared = new Map<string, SharedFinding>();
   for (const group of groups)
@@ -34,7 +40,10 @@ export function shareFindings(groups: readonly Group[], of: (group: Group) => re
 
 export const isBroken = ({ upgrade }: Group): boolean => upgrade.some(({ breaks }) => breaks);
 
-/** A group's differences from the group that it is compared with, including its build. `more` are not listed. */
+/**
+ * A group's differences from the group that it is compared with, including its build. `more` counts the differences
+ * that are not listed.
+ */
 export function differencesOf(
   group: Group,
   groups: readonly Group[],

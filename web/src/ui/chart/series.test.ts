@@ -8,7 +8,7 @@ it("stacks series and keeps their gaps", () => {
   expect(stack([lower, upper])).toEqual([lower, [11, 20, null]]);
 });
 
-it("finds the values that no line reaches, including zero", () => {
+it("finds isolated values between gaps, including zero", () => {
   expect(isolatedPoints([5, null, 1, 2, null, 0, null, 7])).toEqual([0, 5, 7]);
 });
 

@@ -14,7 +14,7 @@ export type ChartData = {
   height: number;
 };
 
-/** Each series on top of the ones before it. */
+/** Converts series to cumulative values, so that each is drawn on top of the previous ones. */
 export function stack(series: readonly Values[]): Values[] {
   const totals: number[] = [];
   return series.map((values) =>
@@ -31,7 +31,7 @@ export const isolatedPoints = (values: Values): number[] =>
 export const valueText = (value: number | null | undefined, format: (value: number) => string): string =>
   value === null || value === undefined ? "no data" : format(value);
 
-/** One series for a screen reader. */
+/** Describes one series for a screen reader. */
 export function describeSeries({ label, values }: Series, format: (value: number) => string): string {
   const known = values.filter((value) => value !== null);
   if (known.length === 0) return `${label}: no data`;

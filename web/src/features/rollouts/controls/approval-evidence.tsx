@@ -16,7 +16,7 @@ import { ProgressBar } from "../rollout-progress.tsx";
 import { approvalWarnings, hasAnalysis } from "../rollout-text.ts";
 import css from "./controls.module.css";
 
-/** `onReady`: the hosts and the change are on screen, or the reason why they could not be loaded. */
+/** `onReady` is called once the next hosts and the changes have loaded or failed to load. */
 type Props = { rollout: Rollout; wave: string | undefined; onReady: (isReady: true) => void };
 
 export function ApprovalEvidence({ rollout, wave, onReady }: Props) {

@@ -1,4 +1,4 @@
-/** Confirms a control: its consequences, the reason and the server's answer. The page changes only by events. */
+/** The confirmation dialog of a control. It does not update the page itself; the event stream does. */
 import { useState, type FormEvent } from "react";
 import { rolloutPath } from "../../../api/api.ts";
 import type { Control, ControlName, Rollout } from "../../../api/api-types.ts";
@@ -23,7 +23,7 @@ import { RollbackPreview } from "./rollback-preview.tsx";
 import { useSendControl } from "./use-send-control.ts";
 import css from "../../../ui/styles/dialog.module.css";
 
-/** Loaded on demand, so that the overview does not pay for the diff viewer. No stop depends on it. */
+/** Loaded on demand to keep the diff viewer out of the overview's bundle. Pause, abort and rollback do not need it. */
 const ApprovalEvidence = onDemand(
   "changes and results",
   async () => (await import("./approval-evidence.tsx")).ApprovalEvidence,

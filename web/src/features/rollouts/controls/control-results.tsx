@@ -11,7 +11,10 @@ type Result = RolloutId & { name: ControlName; at: string; text: string; isSettl
 
 const results = createStore<readonly Result[]>([]);
 
-/** A settled result is replaced by that of any later control. The others stay until their control is sent again. */
+/**
+ * A settled result (a successful response) is replaced by any later result for the rollout. A failed or unanswered one
+ * stays until the same control is sent again.
+ */
 export function recordResult({ fleet, n }: RolloutId, name: ControlName, text: string, isSettled = false): void {
   const others = results.get().filter((it) => it.fleet !== fleet || it.n !== n || (it.name !== name && !it.isSettled));
   results.set([...others, { fleet, n, name, text, isSettled, at: new Date(serverNow()).toISOString() }]);

@@ -39,7 +39,7 @@ describe("a control's dialog", () => {
     [200, true, /^accepted$/],
     [200, false, /nothing changed.*noted/],
     [202, true, /noted.*Temporal/],
-  ])("reports an answer of %d with changed: %s", (status, changed, expected) =>
+  ])("describes a response with status %d and changed=%s", (status, changed, expected) =>
     expect(answerText(status, { changed, state: "paused", message: "noted" })).toMatch(expected),
   );
   it("quotes the reason for a shell", () => {

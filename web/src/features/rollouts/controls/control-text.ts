@@ -23,10 +23,10 @@ export const UNDO_HINTS: Record<ControlName, string> = {
   "skip-window": "You can pause at any time. The next rollout and the catch-up wait for a window again.",
 };
 
-/** Without counts, which the preview gives. */
+/** Omits host counts, because the rollback preview shows them. */
 export const ROLLBACK_EFFECT = "Stops the change at once and returns the hosts that have it. Git stays as it is.";
 
-/** Hard to undo, so their dialog starts on Cancel. */
+/** These controls are hard to undo, so their dialog opens with the focus on Cancel. */
 export const isDangerous = (name: ControlName): boolean => name === "abort" || name === "rollback";
 
 const waitingWave = ({ waves }: Rollout): string | undefined =>

@@ -37,7 +37,7 @@ export function Controls({ rollout, hasShortcut = false, lead }: Props) {
   const pause = find("pause");
   // Pause stays one click away while the rollout can continue without the user.
   const showsPause = pause?.allowed === true && rollout.holds.threshold === undefined;
-  // Waiting stays the default, so this is never the primary control. It would not end a wait for a freeze.
+  // `skip-window` is never the primary control. It gets no button during a freeze, which it cannot bypass.
   const skip = rollout.state === "waiting_window" && rollout.freezes.length === 0 ? find("skip-window") : undefined;
   const buttons = [...new Set([primary, showsPause ? pause : undefined, skip])].filter((it) => it !== undefined);
   const items = rollout.controls

@@ -1,4 +1,4 @@
-/** Data flow before and after the change: a wave's updated hosts beside its control hosts. */
+/** Data flow before and after the change: a wave's updated hosts beside its comparison hosts. */
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import type { Rollout } from "../../../api/api-types.ts";
@@ -10,7 +10,7 @@ import { flowRows, type Comparison } from "./flow-rows.ts";
 import { flowVerdicts, type WaveFlow } from "./verdicts.ts";
 import css from "./evidence.module.css";
 
-/** New figures cause no event. */
+/** The rollout is polled, because no event announces new data flow figures. */
 const REFRESH_MS = 15_000;
 
 export const DataFlow = ({ rollout }: { rollout: Rollout }) => (
@@ -24,7 +24,7 @@ export const DataFlow = ({ rollout }: { rollout: Rollout }) => (
   </div>
 );
 
-/** Starts with the latest wave that has a check. */
+/** Shows the latest wave that has a data flow check, until the user picks another. */
 function WaveFigures({ rollout }: { rollout: Rollout }) {
   const [chosen, choose] = useState<number>();
   const isMeasuring = rollout.checksDataFlow && !isFinal(rollout);

@@ -11,7 +11,7 @@ const BADGES: Record<Known["verdict"], { state: string; label: string }> = {
   losing: { state: "error", label: "Not delivering" },
   unproven: { state: "none", label: "No delivery seen" },
 };
-/** Flow reports cause no event. */
+/** The rollout is polled, because no event announces flow reports. */
 const REFRESH_MS = 15_000;
 
 export function Delivery({ rollout: { fleet, n }, delivery }: { rollout: Rollout; delivery: Known }) {

@@ -6,9 +6,9 @@ import type { WaveFlow } from "./verdicts.ts";
 
 type Group = WaveFlow["updated"];
 type Figures = NonNullable<Group>["before"];
-/** `change` is empty if there is none to speak of. */
+/** `change` is a percentage. It is empty if it rounds to zero, if `before` is zero, and for queue fill. */
 export type Comparison = { before: number; after: number; text: string; change: string };
-/** Null: not measured. */
+/** `updated` and `others` are null if those hosts were not measured. */
 export type FlowRow = { label: string; updated: Comparison | null; others: Comparison | null };
 type Measure = { label: string; read: (it: Figures) => number | null; format: (value: number) => string };
 

@@ -1,10 +1,10 @@
-/** Labels and icons for the server's verdicts on data flow and analysis. The page passes no verdict of its own. */
+/** Labels and icons for the server's verdicts on data flow and analysis. The page evaluates nothing itself. */
 import type { Wave } from "../../../api/api-types.ts";
 import { number } from "../../../format/counts.ts";
 
 export type WaveFlow = NonNullable<Wave["dataFlow"]>;
 export type Check = NonNullable<Wave["analysis"]>[number];
-/** `state` is one of `format/status.ts`. */
+/** `state` selects the icon and tone in `format/status.ts`. */
 type Verdict = { state: "pending" | "running" | "succeeded" | "warning" | "failed" | "skipped"; text: string };
 
 /** Most important first. One host that passed is enough for a wave, so that outranks missing evidence. */

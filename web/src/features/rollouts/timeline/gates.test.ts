@@ -27,7 +27,7 @@ describe("the timeline", () => {
     ["baking baking@", {}, { freezes: [{ until: null }], window: { open: false, opensAt: AT } }],
     ["waiting_approval", {}, { window: { open: false, opensAt: null } }],
     ["", { state: "ended" }, { window: { open: false, opensAt: AT } }],
-  ])("shows %j before wave %j of rollout %j", (expected, wave, rollout) =>
+  ])("shows the gate states %j before wave %j of rollout %j", (expected, wave, rollout) =>
     expect(states(gatesBefore(...build(wave, rollout)))).toBe(expected),
   );
   it.each<[string, object, object?]>([
@@ -39,7 +39,7 @@ describe("the timeline", () => {
     ["warning", { dataFlow: { counts: { no_evidence: 2 } } }],
     ["succeeded", { dataFlow: { counts: { passed: 1, no_evidence: 2 } } }],
     ["succeeded warning", { analysis: [{ state: "passed" }, { state: "overridden" }] }],
-  ])("shows %j after wave %j of rollout %j", (expected, wave, rollout) =>
+  ])("shows the gate states %j after wave %j of rollout %j", (expected, wave, rollout) =>
     expect(states(gatesAfter(...build(wave, rollout)))).toBe(expected),
   );
   it.each([
@@ -62,7 +62,7 @@ describe("the timeline", () => {
     ["Rolled back", { rolled_back: 1 }],
     ["Partly rolled back", { cancelled: 1 }],
     ["Partly rolled back", { installing: 1 }],
-  ])("says %j after an aborted rollback of a wave that also has %j", (label, others) => {
+  ])("labels a wave %j after an aborted rollback if its other hosts are %j", (label, others) => {
     const wave = { state: "ended", back: 2, counts: { succeeded: 2, rolled_back: 0, ...others } };
     expect(waveStatus(...build(wave, { state: "aborted" })).label).toBe(label);
   });

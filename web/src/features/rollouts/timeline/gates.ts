@@ -1,4 +1,4 @@
-/** The waits before and after each wave. */
+/** The gates before and after each wave, as the timeline shows them. */
 import type { Rollout, Wave } from "../../../api/api-types.ts";
 import { isFinal, totalOf } from "../../../format/counts.ts";
 import { labelOf } from "../../../format/labels.ts";
@@ -15,7 +15,7 @@ export type GateState =
   | "warning"
   | "failed"
   | "skipped";
-/** `until`: what happens at that time, unless something happens before. */
+/** `until` is the gate's next scheduled change, such as "ends" or "times out", and its time. */
 export type Gate = { label: string; state: GateState; text: string; until?: { label: string; at: string } };
 
 const until = (label: string, at: string | null): Pick<Gate, "until"> => (at === null ? {} : { until: { label, at } });
@@ -52,7 +52,7 @@ export function gatesOfRollout(rollout: Rollout): Gate[] {
   return [{ label, state, text, ...until("ends", rollout.promotion.until) }, ...preparing];
 }
 
-/** An empty wave has passed its gates to the next one. */
+/** A skipped (empty) wave shows no gates, because they carry over to the next wave. */
 export const gatesBefore = (rollout: Rollout, wave: Wave): Gate[] =>
   wave.state === "skipped" ? [] : [...approval(rollout, wave), ...closures(rollout, wave)];
 
@@ -122,7 +122,7 @@ export function waveStatus(rollout: Rollout, wave: Wave): { state: string; label
   const { state, back, counts } = wave;
   if (back > 0 || (rollout.state === "rolling_back" && wave.startedAt !== null && state !== "skipped")) {
     if (rollout.state === "rolling_back") return { state: "rolling_back", label: "Rolling back" };
-    // Any host that is not known to be back may still run the change.
+    // Any host that is not known to be rolled back may still run the change.
     const remaining = totalOf(counts) - back - counts.rolled_back;
     return { state: "rolled_back", label: remaining > 0 ? "Partly rolled back" : "Rolled back" };
   }
