@@ -30,7 +30,7 @@ const merged = (base: Tree, over: Tree): Tree =>
 const read = (over: Tree) => parseUpdaterConfig(stringify(merged(minimal, over)), "updater.yaml");
 
 describe("the updater's configuration", () => {
-  it("is complete with the contract's defaults [U14][U93][U108]", () => {
+  it("gets the protocol's defaults for omitted keys [U14][U93][U108]", () => {
     const result = read({});
     if (!result.ok) throw new Error(result.issues.map(formatIssue).join("\n"));
     expect(result.warnings).toEqual([]);
@@ -69,7 +69,7 @@ describe("the updater's configuration", () => {
     expect(result).toMatchObject({ ok: true, settings: { distribution, binary } });
   });
 
-  it("takes public keys or a keyless identity, not both", () => {
+  it("accepts public keys or a keyless identity, but not both", () => {
     const publicKeys = newTestKey().pem;
     expect(read({ update: { publicKeys } })).toMatchObject({ ok: true, warnings: [] });
     expect(read({ update: { publicKeys, ...GITLAB_RULE } })).toMatchObject({
@@ -106,10 +106,14 @@ describe("the updater's configuration", () => {
     ["manager systemd without service", { supervisor: { service: undefined } }, /supervisor\.service/],
     ["a service name that is an option", { supervisor: { service: "--now" } }, /supervisor\.service/],
     ["a binary that is a path", { binary: "../otelcol" }, /error: binary: /],
-    ["a malformed floor", { update: { minimumVersion: "0.160" } }, /minimumVersion/],
-    ["a prefix that climbs", { update: { allowedUrlPrefixes: ["https://a/x/../y"] } }, /allowedUrlPrefixes\.0/],
+    ["a malformed minimum version", { update: { minimumVersion: "0.160" } }, /minimumVersion/],
     [
-      "a health timeout that no success fits in",
+      "a URL prefix with a parent segment",
+      { update: { allowedUrlPrefixes: ["https://a/x/../y"] } },
+      /allowedUrlPrefixes\.0/,
+    ],
+    [
+      "a health timeout that is too short for the required checks",
       { update: { healthTimeout: "5s" } },
       /healthTimeout: .*healthSuccesses/,
     ],
@@ -120,18 +124,18 @@ describe("the updater's configuration", () => {
       /update\.tufRootFile: .*update\.tufMirrorUrl/,
     ],
     ["a TUF repository that is no URL", { update: { tufMirrorUrl: "sigstore" } }, /tufMirrorUrl: .*https/],
-    ["a number that is none", { update: { keepVersions: "two" } }, /keepVersions: /],
+    ["a count that is not a number", { update: { keepVersions: "two" } }, /keepVersions: /],
     ["no version to keep", { update: { keepVersions: 0 } }, /keepVersions: .*\b1\b/],
-    ["a switch that is a text", { update: { allowDowngrade: "yes" } }, /allowDowngrade: .*true/],
+    ["a string in place of a boolean", { update: { allowDowngrade: "yes" } }, /allowDowngrade: .*true/],
     ["no time to become healthy", { update: { healthTimeout: "0s" } }, /healthTimeout: .*\b0\b/],
-    ["a health URL that is none", { collector: { healthUrl: "127.0.0.1:13133" } }, /collector\.healthUrl/],
+    ["a health URL without a scheme", { collector: { healthUrl: "127.0.0.1:13133" } }, /collector\.healthUrl/],
   ])("%s is refused with file and line [U94]", (_, over, issue) => {
     const result = read(over);
     expect(result.ok).toBe(false);
     expect(result.ok ? "" : result.issues.map(formatIssue).join("\n")).toMatch(issue);
   });
 
-  it("says what is risky: no collector health, no required signature", () => {
+  it("warns about a missing collector health URL and about optional signatures", () => {
     const result = read({ collector: { healthUrl: undefined }, update: { requireSignature: false } });
     expect(result.ok && result.warnings.map(({ path }) => path)).toEqual([
       "collector.healthUrl",
@@ -148,7 +152,7 @@ describe("the updater's configuration", () => {
     });
   });
 
-  it("takes another TUF repository with its first root, and says when it is not used", () => {
+  it("accepts another TUF repository with its initial root, and warns if it is unused", () => {
     const mirror = { tufMirrorUrl: "https://tuf.example.com/", tufRootFile: "/etc/myriarch/root.json" };
     expect(read({ update: { ...mirror, trustedRootFile: "" } })).toMatchObject({
       ok: true,
@@ -164,7 +168,7 @@ describe("the updater's configuration", () => {
   });
 });
 
-/** A file with everything that can stand beside the rest, one key a line. */
+/** A valid file that sets as many keys as can be combined, one key per line. */
 const WHOLE = `server:
   endpoint: wss://fleet.example.com/v1/opamp
   tokenFile: /etc/myriarch/enrollment-token
@@ -214,7 +218,7 @@ container:
 diagnostics:
   logs: true`.split("\n");
 
-/** What a new user may write at a key, or in the place of a section. */
+/** A typical wrong value for each key and section. */
 const WRONG: Readonly<Record<string, string>> = {
   server: "",
   "server.endpoint": "https://fleet.example.com",
@@ -286,7 +290,7 @@ function pathsOf(schema: z.ZodType, above = ""): string[] {
   });
 }
 
-/** The whole file with `wrong` at a key: without what stood below it, and where it is not there, below its section. */
+/** `WHOLE` with `wrong` as the value at `path`. A key that `WHOLE` lacks is added to its section. */
 function withWrong(path: string, wrong: string): { text: string; line: number } {
   const depth = path.split(".").length - 1;
   const own = `${"  ".repeat(depth)}${path.split(".").at(-1)}:`;
@@ -306,27 +310,30 @@ function lineOf(path: string): number {
   });
 }
 
-describe("one wrong setting, as new users make them", () => {
-  it("the whole file is fine without it", () => {
+describe("a file with one wrong setting", () => {
+  it("the unmodified file is valid", () => {
     expect(parseUpdaterConfig(WHOLE.join("\n"), "updater.yaml")).toMatchObject({ ok: true, warnings: [] });
   });
 
-  it("there is one for every key and section of the file [H26]", () => {
+  it("the table has a wrong value for every key and section of the schema [H26]", () => {
     expect(Object.keys(WRONG).toSorted()).toEqual(pathsOf(updaterSchema).toSorted());
   });
 
-  it.each(Object.entries(WRONG))("%s is named with file, line, key and what to write [H26]", (path, wrong) => {
-    const { text, line } = withWrong(path, wrong);
-    const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
-    const told = result.ok ? [] : result.issues.map(formatIssue);
-    expect(told).toEqual([expect.stringContaining(` error: ${path}: `)]);
-    expect(told[0]?.split(" error: ")[1]).toMatchSnapshot();
-    expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
-    expect(told.join()).not.toContain("secret-1");
-  });
+  it.each(Object.entries(WRONG))(
+    "a wrong %s is reported with file, line, key and the expected value [H26]",
+    (path, wrong) => {
+      const { text, line } = withWrong(path, wrong);
+      const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
+      const told = result.ok ? [] : result.issues.map(formatIssue);
+      expect(told).toEqual([expect.stringContaining(` error: ${path}: `)]);
+      expect(told[0]?.split(" error: ")[1]).toMatchSnapshot();
+      expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
+      expect(told.join()).not.toContain("secret-1");
+    },
+  );
 
   it.each(["server.endpoint", "stateDir", "installDir", "supervisor.storageDir"])(
-    "%s that is missing is told with what belongs there",
+    "a missing %s is reported with what to put there",
     (path) => {
       const result = parseUpdaterConfig("server: {}\nsupervisor: {}\n", "updater.yaml");
       const issues = result.ok ? [] : result.issues.filter((issue) => issue.path === path);
@@ -348,7 +355,7 @@ describe("a container section", () => {
     return result.ok ? [] : result.issues.map(formatIssue);
   };
 
-  it("lets a newer image replace what is active; without imageDir the image brings no collector", () => {
+  it("defaults to imagePrecedence newer, needs no imageDir, and is absent by default", () => {
     expect(inContainer({})).toMatchObject({ ok: true, settings: { container: { imagePrecedence: "newer" } } });
     expect(inContainer({ container: {} })).toMatchObject({ ok: true });
     const onHost = read({});

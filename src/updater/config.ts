@@ -29,7 +29,7 @@ const text = anyText.min(1, { error: "must not be empty; omit the key instead" }
 const flag = z.boolean({ error: "must be true or false" });
 const count = z.int({ error: "must be an integer, at least 1" }).min(1, { error: "must be at least 1" });
 
-/** Every key of the file; what has keys below it is a section. */
+/** The schema of the configuration file. */
 export const updaterSchema = z.strictObject({
   server: z.strictObject({
     endpoint: needed("the server's OpAMP endpoint, for example wss://fleet.example.com/v1/opamp"),
@@ -71,7 +71,7 @@ export const updaterSchema = z.strictObject({
     environmentFile: text.optional(),
     /** How often `persistent_state.yaml` is read again. */
     stateReadInterval: duration(60_000),
-    /** Longest time for supervisor and collector to be gone after the stop was asked for. */
+    /** How long the supervisor and the collector may take to exit after a stop request. */
     stopTimeout: duration(60_000),
   }),
   collector: z.strictObject({ healthUrl: anyText.optional(), effectiveConfigFile: text.optional() }).prefault({}),
@@ -85,9 +85,12 @@ export const updaterSchema = z.strictObject({
       /** Cosign keys in PEM format. They replace the keyless identity. */
       publicKeys: text.optional(),
       trustedRootFile: anyText.default(""),
-      /** Asked for the trusted root when no file is named. Defaults to the public repository. */
+      /**
+       * The TUF repository that provides the trusted root if `trustedRootFile` is empty. Defaults to the public
+       * repository.
+       */
       tufMirrorUrl: anyText.default(DEFAULTS.tufMirrorUrl),
-      /** The first `root.json` of another mirror. */
+      /** The initial `root.json` of `tufMirrorUrl`. Required unless that is the public repository. */
       tufRootFile: anyText.default(""),
       allowedUrlPrefixes: z
         .array(anyText, { error: "must be a list, for example [https://fleet.example.com/api/v1/artifacts/]" })
@@ -120,12 +123,16 @@ export const updaterSchema = z.strictObject({
 });
 type ConfigFile = z.output<typeof updaterSchema>;
 
-/** Complete and checked. Durations in milliseconds, sizes in bytes; versions without `v`. */
+/**
+ * Validated settings with defaults applied. Durations are in milliseconds, sizes in bytes, and versions have no `v`.
+ */
 export type UpdaterSettings = Omit<ConfigFile, "update" | "distribution" | "binary"> & {
   distribution: string;
   binary: string;
   update: ConfigFile["update"] & { allowedUrlPrefixes: string[] };
-  /** In a container, where collectors run if `installDir` is mounted `noexec`. It comes from the environment. */
+  /**
+   * The folder from which a container runs collectors if `installDir` is mounted `noexec`. Set from the environment.
+   */
   runDir?: string | undefined;
 };
 
@@ -133,7 +140,7 @@ export type UpdaterConfigResult =
   | { ok: true; settings: UpdaterSettings; warnings: ConfigIssue[]; locate: Locate }
   | { ok: false; issues: ConfigIssue[] };
 
-/** Parses and checks the file; `file` only names it. Everything that is wrong is named at once. */
+/** Parses and validates `text`, and returns all issues together. `file` is used only in the issues. */
 export function parseUpdaterConfig(
   text: string,
   file: string,

@@ -34,7 +34,7 @@ supervisor: { manager: systemd, service: opampsupervisor, storageDir: /p }
 }
 const { update, supervisor } = settingsOf();
 
-describe("defaults of the contract", () => {
+describe("the default matches the updater protocol", () => {
   it.each<[words: string, ours: unknown, contract: unknown]>([
     ["Size is limited (default 1 GiB)", update.maxArchiveBytes, 2 ** 30],
     ["a stalled read fails after the idle timeout (default 60 seconds)", update.idleTimeout, 60_000],
@@ -52,13 +52,13 @@ describe("defaults of the contract", () => {
     ["(Linux and containers: activation symlink)", update.activation, "symlink"],
     ["at most 1000 characters", boundedText("x".repeat(2_000)).length, 1_000],
     ["limited to five hops", CONTRACT_DEFAULTS.maxRedirects, 5],
-  ])("%s", (_, ours, contract) => {
+  ])("rule: %s", (_, ours, contract) => {
     expect(ours).toEqual(contract);
   });
 });
 
 const versions = { version: "0.162.0", from: "0.161.0" };
-/** After the stop, in its health check. */
+/** An attempt that has stopped the supervisor and reached its health check. */
 const checking: RunningAttempt = {
   ...supervisorStopping({ ...beginAttempt(), step: "installing" }),
   step: "health_check",
@@ -79,7 +79,7 @@ const attributesAt = (endpoint: string) =>
     collectorInstalled: true,
   }).nonIdentifyingAttributes;
 
-describe("texts of the contract", () => {
+describe("the output matches the updater protocol", () => {
   const foreign = { name: "otelcol", topLevel: true, version: "v1.0.0", contentHash: "c", packageHash: "p" };
   const idle = { running: undefined, installed: undefined, backoffOf: () => undefined };
   const offered = decideOffer({ allPackagesHash: "a", packages: [foreign] }, idle);
@@ -128,12 +128,12 @@ describe("texts of the contract", () => {
     ],
     ["current/<binary>", layout("symlink").stable, "/i/current/otelcol"],
     ["bin/<binary>", layout("copy").stable, "/i/bin/otelcol"],
-  ])("%s", (_, ours, contract) => {
+  ])("rule: %s", (_, ours, contract) => {
     if (contract instanceof RegExp) expect(ours).toMatch(contract);
     else expect(ours).toEqual(contract);
   });
 
-  it("the component has the children version (with v), from, and a step: for each", () => {
+  it("the attempt's health component has the children version, from, and one for each step", () => {
     const { componentHealthMap } = toComponentHealth(beginReport(versions, 1n));
     expect(Array.from(componentHealthMap, ([key, { status }]) => `${key}=${status}`)).toEqual([
       "version=v0.162.0",

@@ -5,7 +5,7 @@ import type { ServiceManager } from "./host/service.ts";
 
 export type HostPorts = {
   files: Files;
-  /** For the effects inside a service manager. */
+  /** Runs the side effects of a service manager, such as signals and process starts. */
   perform: Perform;
   service: (real: ServiceManager) => ServiceManager;
 };

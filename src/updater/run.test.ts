@@ -21,7 +21,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const note = (fields: object, text: string): void => void said.push(`${text} ${JSON.stringify(fields)}`);
 const log = { info: () => undefined, warn: note, error: note };
 
-/** Writes the configuration and says how the program would be started with it. */
+/** Writes a configuration file and returns the options to run the updater with it. */
 function options(server: object, update: object = {}, mode = 0o600): RunOptions {
   const configFile = join(root, "updater.yaml");
   const text = stringify({
@@ -39,7 +39,7 @@ function options(server: object, update: object = {}, mode = 0o600): RunOptions 
 }
 const started = async (it: RunOptions) => await recoverOnce(it, new AbortController().signal);
 
-describe("the start warns", () => {
+describe("startup warns", () => {
   it("of an inline token in a configuration file that others may read or write, by setting and path [U98]", async () => {
     const it = options({ token: "hunter2" }, {}, 0o646);
     await started(it);
@@ -50,7 +50,7 @@ describe("the start warns", () => {
     expect(said.join()).not.toContain("hunter2");
   });
 
-  it("of a token file likewise, and of no configuration file that holds no token", async () => {
+  it("of a world-readable token file, but not of a configuration file without a token", async () => {
     const tokenFile = join(root, "token");
     writeFileSync(tokenFile, "hunter2");
     chmodSync(tokenFile, 0o644);
@@ -71,7 +71,7 @@ describe("the start warns", () => {
   });
 });
 
-it("without a root file the program fetches it by TUF when it starts, into a folder of its own [U100]", async () => {
+it("without a root file, the updater fetches the trusted root through TUF at startup, into a private folder [U100]", async () => {
   const authority = await openSigningAuthority(join(root, "authority"));
   const repository = await serveTufRepository(authority.trustedRoot());
   try {

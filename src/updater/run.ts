@@ -32,7 +32,7 @@ import { wireDiagnostics, wireExporterErrors } from "./diagnostics/wire-diagnost
 
 export type RunOptions = {
   settings: UpdaterSettings;
-  /** Names the file in warnings about an inline token. */
+  /** The configuration file's path, for warnings about its permissions if it contains the token. */
   configFile: string;
   version: string;
   log: Log;
@@ -40,12 +40,12 @@ export type RunOptions = {
   createPorts?: CreatePorts | undefined;
 };
 
-/** A variable and not a key, because a chart that sets it must still work with an older image. */
+/** `MYRIARCH_RUN_DIR` is not a configuration key, because a chart that sets it must still work with an older image. */
 async function prepareRunDir({ container }: UpdaterSettings, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const folder = env["MYRIARCH_RUN_DIR"]?.trim() ?? "";
   if (container === undefined || folder === "") return undefined;
   if (!folder.startsWith("/")) throw new CannotStart(`MYRIARCH_RUN_DIR must be an absolute path, not ${folder}`);
-  // A folder of its own, because old copies are deleted and others may be able to write to the volume's root.
+  // Use a subfolder, because old copies are deleted and others may be able to write to the volume's root.
   const own = join(folder, "collectors");
   await prepareFolder(own, 0o755, true);
   return own;
@@ -190,11 +190,11 @@ async function seed({ container, host }: Parts, { from }: QuickStart, mustStart:
     await container?.seed(signal, from === "image");
     if (mustStart && from === undefined) await startWhatIsThere(host);
   } catch (error) {
-    if (!signal.aborted) throw error; // a stop during the seed takes the usual way, which notifies the server
+    if (!signal.aborted) throw error; // after an abort, the normal shutdown runs and notifies the server
   }
 }
 
-/** What runs beside the offers until `signal` is aborted: repairs while idle, and the count of collector restarts. */
+/** Runs the background work until `signal` is aborted: repairs while idle, and counting the collector's restarts. */
 async function watchHost(
   updater: Updater,
   mending: StartupRepair,

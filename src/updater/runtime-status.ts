@@ -35,7 +35,10 @@ export async function readRuntimeStatus(stateDir: string): Promise<RuntimeStatus
 
 export type PublishStatus = (status: Omit<RuntimeStatus, "pid">) => void;
 
-/** Writes in place, and only on a change: no repair depends on this file, and a failed write must not leave an old status. */
+/**
+ * Writes the status file whenever the status changes. It writes in place, so that a failed write cannot leave an
+ * outdated status. No repair depends on this file.
+ */
 export function createStatusPublisher(stateDir: string, log: Log): PublishStatus {
   let written = "";
   return (status) => {

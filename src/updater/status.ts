@@ -16,18 +16,18 @@ import { Layout } from "./disk/layout.ts";
 import { readRuntimeStatus, RUNTIME_FILE, type RuntimeStatus } from "./runtime-status.ts";
 
 export type HostStatus = {
-  /** Process of the updater; null while none runs. */
+  /** The updater's process. Null if it is not running. */
   updater: { pid: number } | null;
   /** The running updater's connection and the collector restarts it saw; null while none runs or it is still starting. */
   runtime: Omit<RuntimeStatus, "pid"> | null;
   active: { version: string; marker: boolean; previousVersion: string; source: string; binarySha256: string } | null;
   versions: string[];
-  /** `"unreadable"` when its content is no JSON; the next start then goes by the bytes on disk. */
+  /** `"unreadable"` if the journal is not JSON. The next start then recovers from the installed files. */
   journal: unknown;
   lastAttempt: unknown;
-  /** Contents that failed lately, and when each may be tried again. */
+  /** Archives that failed recently, and when each may be tried again. */
   notBefore: { contentHash: string; cause: string; notBefore: string }[];
-  /** Paths that this account may not read: what is null or empty above may be there. */
+  /** Paths that this account cannot read. If there are any, a null or empty field above may mean unknown. */
   unreadable: string[];
 };
 

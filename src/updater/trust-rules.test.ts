@@ -104,7 +104,7 @@ describe("GitLab CI", () => {
   );
 });
 
-describe("other hosts", () => {
+describe("other CI systems", () => {
   const GHES = "https://git.acme.example";
   const WORKFLOW = `${GHES}/o/otelcol/.github/workflows/release.yaml`;
   const PIPELINE = `${GHES}/o/otelcol//ci/release.yml`;
@@ -141,7 +141,7 @@ describe("other hosts", () => {
       "https://gitlab.com/o/otelcol",
       "identity_repository_mismatch",
     ],
-  ])("%s", async (_, definition, issuer, repository, expected) => {
+  ])("a signature from %s gets the expected verdict", async (_, definition, issuer, repository, expected) => {
     const bundle = await keyless({
       tag: "v1.2.3",
       identity: `${definition}@refs/tags/v1.2.3`,
@@ -186,7 +186,7 @@ describe("a cosign key", () => {
     ["two signatures", edited(good, { signatures: [...signatures, ...signatures] }), "bundle_malformed"],
     ["an empty file", "", "signature_missing"],
     ["a bare base64 signature", "MEYCIQ==", "signature_legacy"],
-  ])("%s", async (_, bundle, expected) => {
+  ])("a bundle with %s gets the expected verdict", async (_, bundle, expected) => {
     expect(await verdict({ publicKeys: key.pem }, bundle)).toBe(expected);
   });
 

@@ -38,7 +38,7 @@ const refused = (code: string) => expect.objectContaining({ code }) as Error;
 describe("where no signature is required", () => {
   const lenient = { requireSignature: false };
 
-  it("an archive without one is accepted, whatever the root", async () => {
+  it("an unsigned archive is accepted, even without a trusted root", async () => {
     await rule({ ...lenient, trustedRootFile: join(folder, "absent") })(new Uint8Array(), DIGEST, "0.162.0");
   });
 
@@ -84,7 +84,7 @@ describe("where a signature is required", () => {
     await late(await sign(), DIGEST, "0.162.0");
   });
 
-  it("without a root file the root by TUF decides, and is asked only for a signature that needs it", async () => {
+  it("without a root file, the root from TUF is used, and is fetched only for a signature that needs it", async () => {
     let asked = 0;
     const byTuf = {
       trust: async () => {

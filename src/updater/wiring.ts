@@ -48,7 +48,7 @@ import { logOutput } from "../files/log-output.ts";
 export type UpdaterParts = {
   host: HostDeps;
   folder: StateFolder;
-  /** Also in the health check of `host`. */
+  /** The startup repair. The health check in `host` uses the same instance. */
   mending: StartupRepair;
   /** Refreshes the trusted root through TUF, if no root file is configured. */
   rootKeeper: RootKeeper | undefined;
@@ -116,7 +116,9 @@ function flowOf(
   return new FlowReporting({ source, rejections: createRejectionSource({ tails, clock, log }), clock, log });
 }
 
-/** `agent.passthrough_logs` decides which of them has the collector's lines. */
+/**
+ * All logs that can contain the collector's lines. The supervisor's `agent.passthrough_logs` decides which one does.
+ */
 export function collectorTailsOf(
   settings: UpdaterSettings,
   query: Pick<JournalOptions, "pattern" | "newestFirst">,
@@ -187,7 +189,7 @@ function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "
   });
 }
 
-/** Certificates are read for each download: a repair needs none, and one that was renewed counts at once. */
+/** Reads the certificates for each download, so that recovery works without them and a renewal applies at once. */
 function downloader(settings: UpdaterSettings, files: Files, log: Log): Downloader {
   return async (download) => {
     const { createDownloader } = await import("./install/download.ts");
@@ -223,7 +225,9 @@ type SignatureSettings = Pick<
   "trustedRootFile" | "requireSignature" | "certificateIdentityRegexp" | "certificateOidcIssuer" | "publicKeys"
 > & { distribution: string };
 
-/** The root by TUF; its library is loaded when it is asked for the first time. Undefined with a root file or keys. */
+/**
+ * Provides the trusted root through TUF, loading the library on first use. Undefined if a root file or keys are set.
+ */
 function keeperOf({ update, stateDir }: UpdaterSettings, log: Log): RootKeeper | undefined {
   if (update.trustedRootFile !== "" || update.publicKeys !== undefined) return undefined;
   const source = {
@@ -273,8 +277,8 @@ export function signatureRule(update: SignatureSettings, byTuf?: Pick<RootKeeper
 }
 
 /**
- * Connects with the token as it is in its file at that moment; while the file is unusable, the last one counts.
- * Throws `CannotStart` when the token or a certificate is unusable.
+ * Each connection rereads the token file, and uses the last good token while the file is unusable. Throws `CannotStart`
+ * when the token or a certificate is unusable.
  */
 export function connectorOf(settings: UpdaterSettings, log: Log) {
   const { endpoint } = settings.server;

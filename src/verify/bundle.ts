@@ -1,7 +1,7 @@
 /**
- * Reads a Sigstore bundle as far as it is acceptable for a release archive: a known media type, a message signature (an
- * attestation would be accepted by the library whatever the artifact is), a certificate instead of a bare key, and a
- * bounded number of log entries and timestamps (each copy costs a chain verification).
+ * Parses a Sigstore bundle and checks its form (rules 2, 3 and 5 in `signature.ts`). It requires a known media type, a
+ * message signature (an attestation would be accepted by the library whatever the artifact is), a certificate instead
+ * of a bare key, and a bounded number of log entries and timestamps (each copy costs a chain verification).
  */
 import { X509Certificate as NodeCertificate } from "node:crypto";
 import {

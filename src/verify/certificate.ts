@@ -1,6 +1,6 @@
 /**
- * What a Fulcio certificate says about its signer. Reading only: whether the certificate may be trusted is decided by
- * the chain, the logs and the timestamps (see `signature.ts`).
+ * Reads the signer's details from a Fulcio certificate. It does not decide whether the certificate is trusted; see
+ * `signature.ts` for that.
  */
 import { X509Certificate as NodeCertificate, type KeyObject } from "node:crypto";
 import { X509Certificate } from "@sigstore/core";
@@ -12,12 +12,14 @@ const OID_ISSUER = "1.3.6.1.4.1.57264.1.8";
 const OID_SOURCE_REPOSITORY = "1.3.6.1.4.1.57264.1.12";
 const OID_SOURCE_REF = "1.3.6.1.4.1.57264.1.14";
 const TAG_UTF8_STRING = 0x0c;
-/** The identity is chosen by the signer; a workflow's is some 130 characters. */
+/** The signer chooses the identity, so its length is limited. A workflow's identity has about 130 characters. */
 const MAX_IDENTITY_CHARS = 512;
 
 export type SigningCertificate = { der: Buffer; publicKey: KeyObject; parsed: X509Certificate };
 
-/** Parses the leaf. Throws `bundle_malformed` for anything that is not a certificate, and refuses other keys by name. */
+/**
+ * Parses the leaf certificate. Throws `bundle_malformed`, or `bundle_key_unsupported` unless its key is ECDSA P-256.
+ */
 export function readCertificate(raw: Uint8Array): SigningCertificate {
   const der = Buffer.from(raw);
   let certificate: SigningCertificate;
@@ -68,7 +70,7 @@ function utf8Extension(certificate: X509Certificate, oid: string): string | unde
   return content?.tag.number === TAG_UTF8_STRING ? content.value.toString("utf8") : undefined;
 }
 
-/** Text from outside for one line of a message: no control characters, bounded. */
+/** Makes untrusted text safe for a one-line message: printable ASCII only, and limited in length. */
 export function printable(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, MAX_IDENTITY_CHARS);
 }

@@ -74,7 +74,7 @@ function checkEntry({ name, type }: Header): void {
   if (name.includes("\0")) throw refuse(`${shown} is not a valid path`);
 }
 
-/** Name of a file in the root; undefined for everything else. `./name` is the root. */
+/** The entry's name if it is a file in the archive's root, including `./name`. Otherwise undefined. */
 function rootName({ name, type }: Header): string | undefined {
   if (type === "directory") return undefined;
   const elements = name.split("/").filter((element) => element !== "" && element !== ".");

@@ -4,8 +4,8 @@ import { open } from "node:fs/promises";
 const BLOCK_BYTES = 1024 ** 2;
 
 /**
- * SHA-256 of a file as 64 lower-case hexadecimal characters. It goes through one block of memory, however large the file
- * is (a stream makes garbage faster than it is collected). Throws what the file system throws.
+ * SHA-256 of a file as 64 lower-case hexadecimal characters. It reuses one buffer, because a stream would create
+ * garbage faster than it is collected. Throws file system errors.
  */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash("sha256");

@@ -39,8 +39,8 @@ export async function loadTrustedRoot(file: string): Promise<TrustMaterial> {
 
 /**
  * The trust material of a trusted root. Throws `trusted_root_unreadable` unless the media type is known, certificate
- * authorities, transparency logs and certificate logs are present, and each log key says from when on it is valid (the
- * library reads a missing start as 1970 and so accepts a key for all of time).
+ * authorities, transparency logs and certificate logs are present, and each log key has a validity start (the library
+ * reads a missing start as 1970 and so accepts a key for all of time).
  */
 export function parseTrustedRoot(text: string): TrustMaterial {
   let root: TrustedRoot;
@@ -74,7 +74,7 @@ function gapsOf(root: TrustedRoot): string[] {
   ];
 }
 
-/** The reason alone: a system error's own text would repeat the path in a place where only the rule matters. */
+/** Returns only the code of a system error, because its message would add the file's path. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return "it is not readable";
   const { code } = error as NodeJS.ErrnoException;

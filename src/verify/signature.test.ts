@@ -72,7 +72,7 @@ describe("freshly signed archives", () => {
     },
   );
 
-  it("verify again and again: signatures with a high S are as good as others", async () => {
+  it("verify every time, including signatures with a high S value", async () => {
     for (let round = 0; round < 12; round += 1) expect(codeOf(await sign({ form: "rekor1" }))).toBe("verified");
   });
 });
@@ -116,12 +116,12 @@ describe("a signature with one defect", () => {
     },
   );
 
-  it("is refused as well where a signature is not required; only an absent one passes", async () => {
+  it("is refused even if signatures are optional, unless it is empty", async () => {
     for (const [defect, code] of Object.entries(REFUSED) as [SigningDefect, ErrorCode][])
       expect(codeOf(await sign({ defect }), { required: false })).toBe(defect === "empty" ? "unsigned" : code);
   });
 
-  it("says in the legacy case what the contract says [U93]", async () => {
+  it("in the legacy format is refused with the protocol's exact message [U93]", async () => {
     const legacy = await sign({ defect: "legacy" });
     expect(() => judge(legacy)).toThrow("legacy signature format not supported (needs online Rekor)");
   });
@@ -207,7 +207,7 @@ describe("a malformed bundle", () => {
     expect(codeOf(Buffer.of(0x7b, 0xff, 0x7d))).toBe("bundle_malformed");
   });
 
-  it("ends in one typed refusal whatever single byte is changed or cut away [H10]", async () => {
+  it("causes no untyped error when a random byte is changed or the text is truncated [H10]", async () => {
     const whole = await sign();
     for (let round = 0; round < 60; round += 1) {
       const changed = Buffer.from(whole);
@@ -220,20 +220,20 @@ describe("a malformed bundle", () => {
 });
 
 describe("the root of trust", () => {
-  it("is kept: what a later process signs verifies with the first root", async () => {
+  it("of the test authority persists, so later signatures verify with the first root", async () => {
     const again = await openSigningAuthority(join(folder, "authority"));
     expect(again.trustedRoot()).toBe(authority.trustedRoot());
     expect(codeOf(await sign({}, again))).toBe("verified");
     expect((await stat(join(folder, "authority", "keys.json"))).mode & 0o777).toBe(0o600);
   });
 
-  it("of another authority accepts nothing of this one", async () => {
+  it("of another authority rejects this authority's signatures", async () => {
     const other = await openSigningAuthority(join(folder, "other"));
     expect(codeOf(await sign({ form: "rekor1" }), { root: other.trustedRoot() })).toBe("bundle_untrusted");
   });
 
   it.each(["tlogs", "ctlogs"] as const)(
-    "whose %s lack the log of a signature says that it may be outdated",
+    "whose %s lack a signature's log is reported as possibly outdated",
     async (logs) => {
       const other = await openSigningAuthority(join(folder, "other"));
       const foreign = (JSON.parse(other.trustedRoot()) as Record<string, unknown>)[logs];
@@ -253,7 +253,7 @@ describe("the root of trust", () => {
     ["has no certificate log", (root) => ({ ...root, ctlogs: [] })],
     ["has a log key without start", (root) => ({ ...root, tlogs: [{ publicKey: { rawBytes: "AA==" } }] })],
     [
-      "has a key that is none",
+      "has an invalid key",
       (root) => ({
         ...root,
         ctlogs: [{ publicKey: { rawBytes: "AA==", validFor: { start: "2024-01-01T00:00:00Z" } } }],
@@ -265,7 +265,7 @@ describe("the root of trust", () => {
     expect(() => parseTrustedRoot(text)).toThrow(expect.objectContaining({ code: "trusted_root_unreadable" }));
   });
 
-  it("that is absent, a folder or not JSON is one typed failure", async () => {
+  it("that is absent, a folder or not JSON fails with trusted_root_unreadable", async () => {
     const garbage = join(folder, "garbage.json");
     await writeFile(garbage, "no JSON");
     for (const path of [join(folder, "absent.json"), folder, garbage])

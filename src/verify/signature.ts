@@ -5,7 +5,7 @@
  * 2. the bundle: a known media type, and well-formed
  * 3. only a message signature, by a certificate, with a bounded number of log entries and timestamps
  * 4. the signed digest is the digest computed from the download
- * 5. every log entry names this very certificate
+ * 5. every log entry names this same certificate
  * 6. certificate chain, certificate log, transparency log, observer timestamp and signature verify under the root
  * 7. exactly one identity, a URI
  * 8. that identity is the accepted one, of this version, and the run built that tag of the identity's own repository
@@ -42,10 +42,10 @@ export type SignatureVerdict =
 
 export type ArtifactSignature = {
   signature: Signature;
-  /** SHA-256 computed from the bytes at hand, 64 hexadecimal characters. */
+  /** The SHA-256 that the caller computed from the artifact, 64 hexadecimal characters. */
   sha256Hex: string;
   policy: SigningPolicy;
-  /** The release that the signature must be of, without `v`. Absent: any release that the policy's identity allows. */
+  /** The version that the signature must be for, without `v`. If absent, any version that the identity rule allows. */
   version?: string | undefined;
   /** Whether an absent signature is refused. A wrong one always is. */
   required: boolean;
@@ -72,9 +72,9 @@ export function readSignature(raw: Uint8Array): Signature {
 }
 
 /**
- * The verdict over one artifact's signature. "unsigned" is possible only when `required` is false.
- * Throws a `Failure` with the code of the rule that was broken (`signature_*`, `bundle_*`, `identity_*`,
- * `issuer_mismatch`), and never anything else.
+ * Verifies one artifact's signature. "unsigned" is possible only when `required` is false. Throws a `Failure` with the
+ * code of the rule that was broken (`signature_*`, `bundle_*`, `identity_*`, `issuer_mismatch`), and never anything
+ * else.
  */
 export function verifyArtifactSignature(artifact: ArtifactSignature): SignatureVerdict {
   const { signature, required } = artifact;
@@ -114,7 +114,7 @@ function identityTest(rule: IdentityRule): (identity: string) => boolean {
   return "exact" in rule ? (identity) => identity === rule.exact : compilePattern(rule.pattern);
 }
 
-/** Also what an operator sees whose root file is older than the keys of the logs. */
+/** Operators also see this when their root file predates a rotation of the log keys. */
 const UNKNOWN_LOG = "unknown log: root may be outdated";
 
 /** Rule 6. Returns the verified times. */
@@ -131,7 +131,9 @@ function verifyUnderRoot(bundle: MessageBundle, digest: Buffer, policy: SigningP
   }
 }
 
-/** The library verifies only whole files in memory; a digest is enough, and is what the caller computed while writing. */
+/**
+ * Lets the library verify against the digest that the caller already has. By itself, it needs the whole file in memory.
+ */
 function overDigest(content: SignedEntity["signature"], digest: Buffer): SignedEntity["signature"] {
   return {
     signature: content.signature,
@@ -142,7 +144,7 @@ function overDigest(content: SignedEntity["signature"], digest: Buffer): SignedE
   };
 }
 
-/** Whether the root names every log, of entries and of certificates, that the bundle speaks of. */
+/** Whether the root contains every transparency log and certificate log that the bundle refers to. */
 function knowsLogs({ parsed, certificate }: MessageBundle, { tlogs, ctlogs }: TrustMaterial): boolean {
   const knows = (logs: TrustMaterial["tlogs"], id: Uint8Array | undefined): boolean =>
     id !== undefined && logs.some(({ logID }) => logID.equals(id));
@@ -159,7 +161,7 @@ function verifyOverDigest(key: KeyObject, signature: Buffer, digest: Buffer): bo
   return p256.verify(signature, digest, point, { prehash: false, format: "der", lowS: false });
 }
 
-/** Times that count: a log's, when the log signed it (inclusion promise), and those of timestamp authorities. */
+/** The verified times: those from timestamp authorities, and a log's time if the log signed it (inclusion promise). */
 function observedTimes({ timestamps }: SignedEntity): string[] {
   return timestamps.flatMap((one) => {
     if (one.$case === "timestamp-authority") return [one.timestamp.tstInfo.genTime.toISOString()];

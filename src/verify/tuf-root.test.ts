@@ -1,4 +1,6 @@
-/** The root by TUF, against a repository on loopback: each way in which repository, cache or clock can be wrong. */
+/**
+ * Fetches the trusted root from a TUF repository on loopback, with faults in the repository, the cache and the clock.
+ */
 import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -37,7 +39,7 @@ async function publish(expiresInDays?: number): Promise<void> {
   writeFileSync(rootFile, repository.root);
   source = { mirrorUrl: repository.url, rootFile, cacheFolder: join(folder, "state", "tuf") };
 }
-/** The cache as the library lays it out: one folder for the repository. */
+/** The path of a cached file. The library creates one subfolder per repository. */
 const cached = (name: string): string => join(source.cacheFolder, readdirSync(source.cacheFolder)[0] ?? "", name);
 const refusal = (text: RegExp) =>
   expect.objectContaining({ code: "trusted_root_unreadable", message: expect.stringMatching(text) as string }) as Error;
@@ -52,7 +54,7 @@ describe("a repository that can be reached", () => {
     expect(repository.requests).toHaveLength(asked);
   });
 
-  it("fills a cache for our account alone, also where the folder was open to readers", async () => {
+  it("is cached in a folder with mode 700, even if the folder was readable before", async () => {
     await fetchTrustedRoot(source);
     expect(statSync(source.cacheFolder).mode & 0o777).toBe(0o700);
     chmodSync(source.cacheFolder, 0o755);
@@ -60,7 +62,7 @@ describe("a repository that can be reached", () => {
     expect(statSync(source.cacheFolder).mode & 0o777).toBe(0o700);
   });
 
-  it("with another first root is refused", async () => {
+  it("that does not match the initial root is refused", async () => {
     const other = await serveTufRepository(trustedRoot);
     try {
       await expect(fetchTrustedRoot({ ...source, mirrorUrl: other.url })).rejects.toThrow(
@@ -71,7 +73,7 @@ describe("a repository that can be reached", () => {
     }
   });
 
-  it("needs a first root unless it is the public one", async () => {
+  it("needs an initial root unless it is the public one", async () => {
     await expect(fetchTrustedRoot({ ...source, rootFile: undefined })).rejects.toThrow(refusal(/tufRootFile/));
     const absent = join(folder, "absent.json");
     await expect(fetchTrustedRoot({ ...source, rootFile: absent })).rejects.toThrow(refusal(/absent\.json.*ENOENT/));
@@ -89,13 +91,13 @@ describe.each(["fails", "hangs", "is gone"] as const)("a repository that %s", (m
     else repository.mood = mood;
   };
 
-  it("does no harm while the cache is good", async () => {
+  it("causes no error while the cache is valid", async () => {
     await fetchTrustedRoot(source);
     await breakIt();
     await fetchTrustedRoot(source);
   });
 
-  it("is a clear error without one", async () => {
+  it("causes an error with advice if there is no cache", async () => {
     await breakIt();
     const timeoutMs = mood === "hangs" ? 300 : 10_000;
     await expect(fetchTrustedRoot({ ...source, timeoutMs })).rejects.toThrow(refusal(/trustedRootFile/));
@@ -103,7 +105,7 @@ describe.each(["fails", "hangs", "is gone"] as const)("a repository that %s", (m
 });
 
 const DAMAGE: [string, (bytes: Buffer) => Buffer][] = [
-  ["cut", (bytes) => bytes.subarray(0, bytes.length / 2)],
+  ["truncated", (bytes) => bytes.subarray(0, bytes.length / 2)],
   ["emptied", () => Buffer.alloc(0)],
   ["overwritten", () => Buffer.from("garbage")],
   [
@@ -115,7 +117,7 @@ const DAMAGE: [string, (bytes: Buffer) => Buffer][] = [
 describe.each(["root.json", "timestamp.json", "snapshot.json", "targets.json", "targets/trusted_root.json"])(
   "a cached %s",
   (name) => {
-    it.each(DAMAGE)("that was %s heals", async (_, damage) => {
+    it.each(DAMAGE)("that was %s is restored", async (_, damage) => {
       await fetchTrustedRoot(source);
       const whole = readFileSync(cached(name));
       writeFileSync(cached(name), damage(whole));
@@ -172,13 +174,13 @@ it("metadata that has expired is refused, from the repository and from the cache
 
 describe("the background refresh", () => {
   const DAY_MS = 24 * 3_600_000;
-  /** Sleeps end when the test says so. */
+  /** A clock whose sleeps the test ends manually. */
   function handClock() {
     const sleeps: { ms: number; end: () => void }[] = [];
     const begun: (() => void)[] = [];
     return {
       sleeps,
-      /** Resolves when somebody sleeps. */
+      /** Resolves when the next sleep begins. */
       sleeping: () => new Promise<void>((resolve) => void begun.push(resolve)),
       sleep: (ms: number, signal?: AbortSignal) =>
         new Promise<void>((end, reject) => {
@@ -211,7 +213,7 @@ describe("the background refresh", () => {
     await running;
   });
 
-  it("without a root at the start says so, and fetches it when it is needed", async () => {
+  it("warns if the first fetch fails, and fetches the root again when it is needed", async () => {
     const clock = handClock();
     const warnings: string[] = [];
     const keeper = createRootKeeper(source, { clock, log: { warn: (_, text) => void warnings.push(text) } });
@@ -240,20 +242,20 @@ describe("the background refresh", () => {
   });
 });
 
-describe("the age of a root file", () => {
+describe("a root file", () => {
   const DAY_MS = 86_400_000;
   it.each([
     [0, undefined],
     [90, undefined],
     [91, /first-root\.json is 91 days old; .*replace it/],
-  ])("%i days", async (days, text) => {
+  ])("that is %i days old causes a warning only if older than 90 days", async (days, text) => {
     const file = join(folder, "first-root.json");
     const warning = await oldRootWarning(file, statSync(file).mtimeMs + days * DAY_MS);
     if (text === undefined) expect(warning).toBeUndefined();
     else expect(warning).toMatch(text);
   });
 
-  it("that is not there", async () => {
+  it("that is missing causes a warning with ENOENT", async () => {
     expect(await oldRootWarning(join(folder, "absent"), 0)).toMatch(/absent.*ENOENT/);
   });
 });

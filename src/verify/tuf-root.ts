@@ -15,12 +15,14 @@ import { trustOf } from "./policy.ts";
 export const PUBLIC_TUF_MIRROR = DEFAULT_MIRROR_URL;
 
 export type TufSource = {
-  /** Base URL of the repository, without a slash at its end. */
+  /** Base URL of the repository, without a trailing slash. */
   mirrorUrl: string;
-  /** The repository's first `root.json`. Absent: the one that came with this program, which fits the public repository only. */
+  /**
+   * The repository's initial `root.json`. If absent, the built-in one is used, which fits only the public repository.
+   */
   rootFile?: string | undefined;
   cacheFolder: string;
-  /** Longest time of one request. */
+  /** The timeout of each request. */
   timeoutMs?: number;
 };
 
@@ -80,7 +82,7 @@ const codeOf = (error: unknown): string | undefined => {
   return typeof code === "string" && /^E[A-Z0-9]+$/.test(code) ? code : undefined;
 };
 
-/** The chain of causes as names and texts; the library puts some of them into texts only. */
+/** Joins the name, code and message of each cause. The library reports some causes only in a message. */
 function chainOf(error: unknown): string {
   const parts: string[] = [];
   for (let at = error; at instanceof Error && parts.length < 8; at = at.cause)
@@ -118,16 +120,16 @@ export type KeeperDeps = {
 
 /** Keeps the last good root in memory, even if a refresh fails. */
 export type RootKeeper = {
-  /** The last good root; without one it is fetched now. Throws as `fetchTrustedRoot`. */
+  /** Returns the last good root, or fetches one if there is none. Throws like `fetchTrustedRoot`. */
   trust(): Promise<TrustMaterial>;
-  /** Refreshes at once and every 24 hours until the signal is aborted. Never throws: what fails is logged. */
+  /** Refreshes at once and every 24 hours until the signal is aborted. Logs failures and never throws. */
   keepFresh(signal: AbortSignal): Promise<void>;
 };
 
 export function createRootKeeper(source: TufSource, { clock, log }: KeeperDeps): RootKeeper {
   let last: TrustMaterial | undefined;
   let running: Promise<TrustMaterial> | undefined;
-  /** One at a time: they would write the same cache. */
+  /** Concurrent callers share one refresh, because parallel ones would write to the same cache. */
   const refresh = (): Promise<TrustMaterial> => {
     running ??= fetchTrustedRoot(source)
       .then((trust) => (last = trust))

@@ -25,7 +25,7 @@ export const VERIFY_BUNDLE_USAGE =
   "[--trusted-root FILE | --tuf-mirror URL --tuf-root FILE] [--version X.Y.Z] FILE|sha256:HEX, or " +
   "verify-bundle --bundle FILE --public-key FILE --distribution NAME --version X.Y.Z FILE|sha256:HEX";
 
-/** Where the one line goes: verdicts to `out`, the reason for having none to `err`. */
+/** The command's output. A verdict goes to `out`; the reason why there is no verdict goes to `err`. */
 export type Lines = { out(line: string): void; err(line: string): void };
 
 type Question = {
@@ -95,7 +95,7 @@ async function answerForKey({ bundle, keyFile, distribution, version, artifact }
   return `verified: sha256:${sha256} signed by ${identity} as ${distribution} ${version}`;
 }
 
-/** A root file, or without one what the TUF repository says now: nothing is kept between two runs. */
+/** Loads the root file, or fetches the root through TUF. Nothing is cached between runs. */
 async function trustFor(root: Question["root"]): Promise<TrustMaterial> {
   if ("file" in root) {
     await reading(root.file, access(root.file, constants.R_OK));

@@ -35,14 +35,17 @@ export class Fallback {
     this.deps = deps;
   }
 
-  /** What the layer must hold while `remote` is the supervisor's remote configuration. */
+  /** What the layer must contain while `remote` is the supervisor's remote configuration. */
   async layerFor(remote: AgentRemoteConfig | undefined): Promise<string> {
     this.isConfigured = remote !== undefined;
     const isIdle = remote && isBaseConfig(Buffer.from(remote.configHash).toString("hex"));
     return (isIdle ?? this.isDue) ? await this.text() : "";
   }
 
-  /** Synchronous, so that nothing comes between the write and its message. In place, so that a full disk can empty it. */
+  /**
+   * Writes the layer synchronously, so that nothing runs between the write and passing on the server's message. Writes
+   * in place, so that the layer can be emptied on a full disk.
+   */
   write(text: string): void {
     const { layer, owner, log } = this.deps;
     writeFileSync(layer, text, { mode: 0o600 });

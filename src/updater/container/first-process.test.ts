@@ -24,7 +24,7 @@ describe("the updater as PID 1", () => {
   });
 });
 
-/** The script as it is, though not as process 1: signals and exit codes do not depend on that. */
+/** Runs `program` under the real wrapper script. It is not PID 1, which does not affect signals or exit codes. */
 async function run(program: string, signals: NodeJS.Signals[] = []): Promise<{ code: number | null; said: string }> {
   const child = spawn("/bin/sh", ["-c", FIRST_PROCESS_SCRIPT, "myriarch-updater", process.execPath, "-e", program], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -41,7 +41,7 @@ async function run(program: string, signals: NodeJS.Signals[] = []): Promise<{ c
 }
 
 describe.skipIf(process.platform === "win32")("the wrapper shell", () => {
-  it("ends with the exit code of the updater, or with 128 and the signal that killed it", async () => {
+  it("exits with the updater's exit code, or with 128 plus the signal that killed it", async () => {
     expect((await run("process.exit(7)")).code).toBe(7);
     expect((await run("")).code).toBe(0);
     expect((await run("process.kill(process.pid, 'SIGKILL')")).code).toBe(137);

@@ -15,7 +15,7 @@ export type ImageDeps = { host: HostDeps; memory: SeedMemory; imageDir: string }
 export const imageBinary = ({ host, imageDir }: Omit<ImageDeps, "memory">): string =>
   join(imageDir, host.layout.settings.binary);
 
-/** Hashes the image's binary; only unknown bytes are asked for their version. Throws (class `preflight`) what is wrong. */
+/** Hashes the image's binary, and runs it with `--version` only if the hash is new. Throws a `preflight` error. */
 export async function readImage(deps: ImageDeps): Promise<Collector> {
   const { host, memory } = deps;
   const path = imageBinary(deps);

@@ -8,11 +8,11 @@ import { seedFromImage } from "./seed.ts";
 
 export type ContainerMode = {
   seedTakenBack: NonNullable<RecoverDeps["seedTakenBack"]>;
-  /** Afterwards the volume is seeded as decided. Answers the version of the image's collector, if it has one. */
+  /** Seeds the volume from the image if needed. Returns the version of the image's collector, if it has one. */
   seed: (signal: AbortSignal, runsFromImage?: boolean) => Promise<string | undefined>;
 };
 
-/** Undefined on a host: container mode is what a `container` section in the configuration means. */
+/** Returns undefined if the configuration has no `container` section. */
 export function openContainer(
   settings: Pick<UpdaterSettings, "container">,
   host: HostDeps,

@@ -53,7 +53,7 @@ describe("readiness", () => {
     expect(await drainMs()).toBe(0);
   });
 
-  it("returns with the next collector process after a drain", async () => {
+  it("recovers after a drain once the next collector process runs", async () => {
     const { readiness, run, drainMs } = setUp();
     expect(await readiness.probe()).toBeUndefined();
     expect(await drainMs()).toBe(10_000);
@@ -62,7 +62,7 @@ describe("readiness", () => {
     expect(await readiness.probe()).toBeUndefined();
   });
 
-  it("returns if the supervisor keeps the collector after all", async () => {
+  it("recovers after a drain if the supervisor does not restart the collector", async () => {
     const { readiness, run, drainMs } = setUp();
     await drainMs();
     await run("a", 10);

@@ -46,7 +46,9 @@ export class Readiness {
     return problem;
   }
 
-  /** The answer while `probe` is still running: a container stays ready, but only a finished check makes it so. */
+  /**
+   * The answer while `probe` is still running. A ready container stays ready; an unready one needs a finished check.
+   */
   meanwhile(): string | undefined {
     const nowMs = this.deps.clock.monotonicMs();
     if (nowMs - this.checkBeganMs >= CHECK_STUCK_MS) this.membership = leave(this.membership, nowMs);
@@ -54,7 +56,7 @@ export class Readiness {
     return this.membership.state === "ready" ? undefined : "the check of the collector has not finished";
   }
 
-  /** The container will not be ready again. */
+  /** Makes the container permanently unready. */
   stop(): void {
     this.isStopping = true;
     this.membership = leave(this.membership, this.deps.clock.monotonicMs());

@@ -46,7 +46,7 @@ async function refusalOf(socket: WebSocket): Promise<IncomingMessage> {
 }
 
 describe("the relay", () => {
-  it("passes pings while it holds a message, and keeps the order of messages and the close", async () => {
+  it("passes pings while it delays a message, and keeps the order of messages and the close", async () => {
     const held = Promise.withResolvers<undefined>();
     const { url, server } = await setUp({}, async ({ frame, send }) => {
       if (frame.toString() === "held") await held.promise;
@@ -73,7 +73,7 @@ describe("the relay", () => {
   });
 
   it.each([{ server_name_override: "other.example.com" }, { ca_file: "/no/such/file" }])(
-    "returns 502 with %j",
+    "returns 502 with the unusable TLS settings %j",
     async (tls) => {
       expect((await refusalOf(new WebSocket((await setUp(tls)).url, { headers }))).statusCode).toBe(502);
     },

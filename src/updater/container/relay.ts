@@ -19,7 +19,7 @@ import type { Log } from "../host/service.ts";
 export type Delivery = { frame: Buffer; isOpen: () => boolean; send: () => void };
 
 export type RelayDeps = {
-  /** With the supervisor's environment, which may name a proxy. */
+  /** The supervisor's connection settings and its environment, which may name a proxy. */
   connection: () => SupervisorConnection & { environment: Environment };
   /** Called for each message from the server. Later messages wait until it resolves. */
   deliver: (delivery: Delivery) => Promise<void>;
@@ -123,7 +123,7 @@ function join(supervisor: WebSocket, upstream: WebSocket, { deliver, log }: Rela
   supervisor.on("error", () => supervisor.terminate());
 }
 
-/** 1005 (no code) and 1006 (connection lost) cannot be sent. */
+/** Closes `socket` as its peer was closed. The codes 1005 (no code) and 1006 (connection lost) cannot be sent. */
 function closeLike(socket: WebSocket, code: number, reason: Buffer): void {
   if (code === 1006) socket.terminate();
   else if (code === 1005) socket.close();

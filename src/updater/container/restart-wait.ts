@@ -1,4 +1,4 @@
-/** Holds each server message that restarts the collector until the container has drained and the fallback is set. */
+/** Delays each server message that restarts the collector until the container has drained and the fallback is set. */
 import { isDeepStrictEqual } from "node:util";
 import { decodeServerToAgent } from "../../protocol/codec.ts";
 import type { AgentRemoteConfig } from "../../protocol/messages.ts";

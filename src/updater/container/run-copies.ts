@@ -23,7 +23,10 @@ export function createRunCopies(deps: Deps): Runnable {
   };
 }
 
-/** A rename keeps this name, so the copy for the preflight also serves the start, while the collector is down. */
+/**
+ * The name survives a rename of the binary, so the start reuses the preflight's copy and nothing is copied while the
+ * collector is down.
+ */
 async function copyNameOf(path: string): Promise<string | undefined> {
   const found = await stat(path, { bigint: true }).catch(() => undefined);
   return found && `${found.ino}-${found.size}-${found.mtimeNs}`;

@@ -113,7 +113,7 @@ export class ContainerRuntime implements SupervisorHooks {
 
   private async openFallback(file: string): Promise<Fallback> {
     const { host, launch, signal } = this.deps;
-    await readFallback(file, host.log); // reports a broken file now, and not first during an outage
+    await readFallback(file, host.log); // reports a broken file at startup instead of during an outage
     return new Fallback({
       layer: this.fallbackLayer,
       owner: ownerOf(await host.service.account()),

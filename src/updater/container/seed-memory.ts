@@ -8,7 +8,7 @@ import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 
 export const SEED_MEMORY_FILE = "image-seed.json";
 const Memory = z.strictObject({
-  /** The latest last. */
+  /** Oldest first. */
   collectors: z.array(
     z.strictObject({
       binarySha256: z.string(),
@@ -24,7 +24,7 @@ type Remembered = z.output<typeof Memory>["collectors"][number];
 const MAX_REMEMBERED = 32;
 
 export type SeedMemory = {
-  /** Undefined when these bytes were never seen here. */
+  /** Undefined if this binary was never seen on this volume. */
   of: (binarySha256: string) => Promise<Readonly<Remembered> | undefined>;
   note: (collector: Collector, history: SeedHistory, cause?: string) => Promise<void>;
 };

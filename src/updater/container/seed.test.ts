@@ -57,7 +57,7 @@ async function start({ over = {}, precedence = "newer", signal = forever }: Opti
 }
 const whole = () => ({ active: host.active, runs: host.runs, journal: host.journalExists, leftovers: host.leftovers });
 const healthy = (version: string) => ({ active: version, runs: version, journal: false, leftovers: [] });
-/** A restart of the container: nothing runs any more. */
+/** Simulates the end of the container: no collector runs. */
 const ended = () => void (host.runs = undefined);
 const said = (text: string) => host.log.filter((entry) => entry.text.includes(text)).length;
 
@@ -90,7 +90,7 @@ describe("a seed", () => {
     ended();
     await start();
     expect(readFileSync(asked, "utf8")).toBe(first);
-    writeFileSync(join(host.stateDir, SEED_MEMORY_FILE), "{"); // a lost memory only asks again
+    writeFileSync(join(host.stateDir, SEED_MEMORY_FILE), "{"); // a damaged file only causes another `--version`
     ended();
     await start();
     expect(readFileSync(asked, "utf8")).toBe(`${first}x\n`);
@@ -113,7 +113,7 @@ describe("a seed", () => {
     expect(whole()).toEqual(healthy("0.161.0"));
   });
 
-  it("that is unhealthy on an empty volume stays: there is nothing else to run, and the journal says so", async () => {
+  it("that is unhealthy on an empty volume stays active and keeps its journal", async () => {
     host.empty();
     host.healthOf = () => 503;
     await start();
@@ -129,7 +129,7 @@ describe("a seed", () => {
     ["no binary", () => rmSync(join(imageDir(), BINARY)), /preflight: .*imageDir/],
     ["a binary that names no version", () => image("latest"), /preflight: .*--version/],
     ["a binary that fails", () => image("0.161.0", "exit 3"), /preflight: .*--version/],
-    ["a binary that is none", () => writeFileSync(join(imageDir(), BINARY), "\0"), /preflight: /],
+    ["a binary that cannot run", () => writeFileSync(join(imageDir(), BINARY), "\0"), /preflight: /],
   ])("from an image with %s leaves the volume as it is", async (_, spoil, message) => {
     spoil();
     expect((await start()).imageVersion).toBeUndefined();
@@ -179,7 +179,7 @@ describe("a seed", () => {
   });
 });
 
-/** Ports that die before their `at`-th effect: neither it nor any later one happens. */
+/** Ports that simulate a crash: effect number `at` and all later effects fail. */
 function mortal(at: number, names: string[] = []) {
   const folders = { state: host.stateDir, install: host.installDir };
   const { files, service } = portsOf(async (kind, target, work) => {
@@ -190,13 +190,13 @@ function mortal(at: number, names: string[] = []) {
   return { files, service: service(host.service()) };
 }
 
-describe("killed at each effect, the next start brings one healthy version", () => {
+describe("after a kill at any side effect, the next start leaves one healthy version", () => {
   const scenes: [string, () => void, string][] = [
     ["a seed over a version", () => undefined, "0.161.0"],
     ["a seed of an empty volume", () => host.empty(), "0.161.0"],
-    ["a seed that is taken back", () => (host.healthOf = (version) => (version === "0.161.0" ? 503 : 200)), "0.160.0"],
+    ["a seed that is rolled back", () => (host.healthOf = (version) => (version === "0.161.0" ? 503 : 200)), "0.160.0"],
   ];
-  it.each(scenes)("%s", { timeout: 300_000 }, async (_, set, expected) => {
+  it.each(scenes)("during %s", { timeout: 300_000 }, async (_, set, expected) => {
     set();
     const names: string[] = [];
     await start({ over: mortal(Number.POSITIVE_INFINITY, names) });
@@ -212,7 +212,7 @@ describe("killed at each effect, the next start brings one healthy version", () 
       ended();
       await start();
       expect([names[at - 1], whole()]).toEqual([names[at - 1], healthy(expected)]);
-      // cut off, finished, found unhealthy: it is not begun once more by the same start
+      // A start that resumes a seed and finds it unhealthy does not seed again.
       expect(host.calls.filter((call) => call === "start 0.161.0").length).toBeLessThanOrEqual(2);
     }
   });

@@ -30,8 +30,8 @@ export type Seeding =
 export type SeedOutcome = { imageVersion: string | undefined; seeding: Seeding };
 
 /**
- * Afterwards the volume is on one version: the image's, or the one before. The host must have been recovered. A broken
- * image never keeps a volume from running what it has. Throws only when `signal` ends the wait; then the journal stays.
+ * Leaves the volume on the image's version or the previous one; a broken image never stops the installed version from
+ * running. Run recovery first. Throws only if `signal` is aborted, and then keeps the journal.
  */
 export async function seedFromImage(deps: SeedDeps, signal: AbortSignal): Promise<SeedOutcome> {
   const { host, memory } = deps;
@@ -63,7 +63,7 @@ class Watch implements SwapWatch {
   constructor(signal: AbortSignal) {
     this.signal = signal;
   }
-  /** Activated, started and healthy. Nothing is rolled back after that. */
+  /** True once the version is activated, started and healthy. Nothing is rolled back after that. */
   get healthy(): boolean {
     return this.stepsDone >= 3;
   }
@@ -92,7 +92,7 @@ async function seed(image: Collector, deps: SeedDeps, signal: AbortSignal): Prom
       await undo(image, before, deps);
       return { do: "failed", error: message, restored: true };
     }
-    host.log.error({ error: String(error) }, "cleanup after seeding failed"); // the next start looks again
+    host.log.error({ error: String(error) }, "cleanup after seeding failed"); // the next start retries
   }
   await memory.note(image, "ran");
   return { do: "seeded", version: image.version };
@@ -104,7 +104,7 @@ async function activateCopy(staged: StagedBinary, { host }: SeedDeps): Promise<v
   await host.layout.activate(staged.version);
 }
 
-/** Copies and tries the image's binary beside the active one. The volume is changed by nothing but a staging folder. */
+/** Copies the image's binary to a staging folder and runs the preflight on it. Changes nothing else on the volume. */
 async function stage(image: Collector, deps: SeedDeps): Promise<StagedBinary> {
   const { files, layout, clock, log, preflight: checks } = deps.host;
   const folder = join(layout.versions, `${STAGING_PREFIX}${randomBytes(6).toString("hex")}`);
@@ -117,7 +117,7 @@ async function stage(image: Collector, deps: SeedDeps): Promise<StagedBinary> {
   // A bad first configuration, which may have arrived by now, must not keep the running version off the volume.
   const wanted = deps.runsFromImage ? { ...more, effectiveConfig: undefined, portProblem: undefined } : more;
   await preflight({ binaryPath, version: image.version, ...wanted }, clock, log, timeoutMs);
-  // the image is what the operator chose to run: its bytes need no signature, only to be the ones that were tried
+  // The operator chose the image, so its binary needs no signature.
   return { ...image, folder, archiveSha256: "", source: "image" } as StagedBinary;
 }
 

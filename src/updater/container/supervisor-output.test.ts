@@ -29,14 +29,14 @@ async function follow(program: string, maxBytes = 1_000, logFile = join(folder, 
 }
 
 describe("a supervisor's output in a container", () => {
-  it("is in the container's log and in the file, over restarts", async () => {
+  it("goes to the container's log and to the file, across restarts", async () => {
     const { echoed, logFile } = await follow('console.log("out")');
     expect([echoed.stdout, readFileSync(logFile, "utf8")]).toEqual(["out\nout\n", "out\nout\n"]);
     expect(statSync(logFile).mode & 0o777).toBe(0o600);
     expect((await follow('console.error("err")')).echoed).toEqual({ stdout: "", stderr: "err\nerr\n" });
   });
 
-  it("never fills the disk: a file that has grown is moved aside", async () => {
+  it("is rotated when the file reaches its size limit", async () => {
     const { logFile } = await follow('console.log("0123456789")', 10);
     expect([readFileSync(logFile, "utf8"), readFileSync(`${logFile}.1`, "utf8")]).toEqual([
       "0123456789\n",

@@ -37,7 +37,7 @@ export function followOutput({ logFile, maxBytes, log, stdout, stderr }: OutputS
       size += chunk.byteLength;
       failing = false;
     } catch (error) {
-      size = undefined; // looked up again: a rename or half of the chunk may have happened
+      size = undefined; // unknown after a possible rename or partial write
       if (!failing) log.warn({ file: logFile, error: String(error) }, "cannot write the supervisor's log");
       failing = true;
     }

@@ -12,7 +12,7 @@ import { systemFiles } from "../disk/files.ts";
 import { readCollectorUid } from "../opamp/attributes.ts";
 import { callServer, jsonOf, type ServerAccess } from "./call-server.ts";
 
-/** The endpoint has accepted the token. */
+/** The caller must have checked that the endpoint accepts the token. */
 export type CredentialRequest = ServerAccess & {
   /** The secret that the host uses now. */
   current: string | undefined;
@@ -21,9 +21,9 @@ export type CredentialRequest = ServerAccess & {
   settings: { hostName?: string | undefined; stateDir: string; supervisor: { storageDir: string } };
 };
 export type Obtained = {
-  /** For both the supervisor and the updater. */
+  /** The secret that both the supervisor and the updater must use. */
   secret: string;
-  /** Once an agent has used `secret`, going back to the former one would cost it its identity. */
+  /** True if an agent that has used `secret` would lose its identity by returning to the previous secret. */
   mustStay: boolean;
   /** A line for the user. */
   note?: string;

@@ -14,7 +14,7 @@ function sourceOf(redaction: () => Promise<Redaction | undefined>) {
 }
 const redact = createRedactor(secretsOfEnvironment({ TENANT: "bluebird" }));
 
-it("redacts the host's values, and withholds lines that may have a forgotten one", async () => {
+it("redacts the host's values, and drops older lines that may contain a value it no longer knows", async () => {
   const { read } = sourceOf(async () => ({ redact, sinceMs: 5_000 }));
   expect(await read()).toEqual([
     { atMs: 2_000, id: "new", signal: "logs", text: "unknown tenant ${env:TENANT}", isSymptom: false },

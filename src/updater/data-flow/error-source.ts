@@ -5,15 +5,15 @@ import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { LogTail } from "./log-tail.ts";
 
-/** Times are monotonic. Never throws. */
+/** Returns the new errors, with times on the monotonic clock. Never throws. */
 export type ErrorSource = () => Promise<LoggedError[]>;
 
-/** `redact` knows all values that a line since the Unix time `sinceMs` can have. */
+/** `redact` is safe only for lines logged since the Unix time `sinceMs`. Older lines may contain unknown secrets. */
 export type Redaction = { redact: (text: string) => string; sinceMs: number };
 
 type Deps = {
   tails: readonly LogTail[];
-  /** Undefined: the host does not share its logs. */
+  /** Returns undefined if the host does not share its logs. */
   redaction: () => Promise<Redaction | undefined>;
   clock: Pick<Clock, "nowNanos" | "monotonicMs">;
   log: Pick<Log, "warn">;
@@ -26,7 +26,10 @@ export function createErrorSource({ tails, redaction, clock, log }: Deps): Error
     hasWarned = true;
     return undefined;
   };
-  /** Masked texts by logged text. An error usually repeats, and collecting the host's secrets starts programs. */
+  /**
+   * Caches the masked form of each logged text. An error usually repeats, and collecting the host's secrets starts
+   * programs.
+   */
   let masked = new Map<string, string>();
   return async () => {
     const parts = await Promise.all(tails.map((tail) => tail().catch(failed)));

@@ -68,7 +68,7 @@ it("works with a journalctl that cannot filter", async () => {
   expect([(await tail()).text, (await tail()).text, calls.length]).toEqual(["a\n", "a\n", 3]);
 });
 
-it("keeps what a slow journalctl has printed, and no text of one that failed", async () => {
+it("keeps the output of a journalctl that times out, and throws without the output of one that fails", async () => {
   const slow = journal(() => ({ code: null, timedOut: true, output: "a\n" }));
   expect(await slow.tail()).toEqual({ text: "a\n", hasGap: true });
   await expect(journal(() => ({ code: 1, output: "text" })).tail()).rejects.toThrow(/^journalctl exited with code 1$/);

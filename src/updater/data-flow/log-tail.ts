@@ -6,12 +6,12 @@ import type { Clock } from "../clock.ts";
 import type { ProgramResult, ProgramRun } from "../host/run-program.ts";
 import { microseconds } from "../host/systemd.ts";
 
-/** Never returns a line twice. `hasGap`: a limit left lines out. Throws if the log cannot be read. */
+/** Never returns a line twice. `hasGap` is true if a limit left lines out. Throws if the log cannot be read. */
 export type LogTail = () => Promise<{ text: string; hasGap: boolean }>;
 
 export const MAX_READ_BYTES = 1024 ** 2;
 const JOURNAL_TIMEOUT_MS = 2_000;
-/** Enough for the time of the first line. */
+/** Covers the first line's timestamp, which shows whether the file was replaced or emptied. */
 const HEAD_BYTES = 128;
 /** The supervisor's account may have put a link or a pipe in the file's place. */
 const FLAGS = constants.O_RDONLY | (constants.O_NOFOLLOW ?? 0) | (constants.O_NONBLOCK ?? 0);
@@ -50,7 +50,7 @@ export type JournalOptions = {
   unit: string;
   /** Lines that do not match this regular expression may be left out. */
   pattern: string;
-  /** Then a limit leaves out the oldest lines instead of the newest. */
+  /** If true, a limit leaves out the oldest lines instead of the newest. */
   newestFirst?: boolean;
   run: (run: ProgramRun) => Promise<ProgramResult>;
   clock: Pick<Clock, "nowNanos">;

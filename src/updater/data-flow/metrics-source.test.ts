@@ -1,4 +1,4 @@
-/** The demo collector as a process, found through the process table as on a host. */
+/** Runs the demo collector as a real process, which the source finds in the process table. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

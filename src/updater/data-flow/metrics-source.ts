@@ -28,7 +28,7 @@ type Located = MetricsEndpoint & { sampling: LogSampling };
 export type MetricsSource = {
   /** Changes whenever the supervisor rewrites the effective configuration. */
   configStamp(): string;
-  /** Of the collector that the last `read` found. */
+  /** The log sampling settings of the collector that the last `read` found. */
   logSampling(): LogSampling;
   read(): Promise<(TimedReading & { restarts: number }) | Unavailable>;
 };
@@ -77,7 +77,7 @@ async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
     hostName: hostname(),
   });
   if ("unavailable" in endpoint) return endpoint;
-  // Another process on that port, such as a second collector, would be false evidence.
+  // Another process on that port, such as a second collector, would return the wrong metrics.
   if (process.platform === "linux" && !listensOn(collector, endpoint.port)) return { unavailable: "unreachable" };
   return { ...endpoint, sampling: logSamplingOf(telemetrySettingsOf(config, collector.args)) };
 }

@@ -5,7 +5,7 @@ import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { LogTail } from "./log-tail.ts";
 
-/** Times are monotonic. Never throws. */
+/** Returns the new rejections, with times on the monotonic clock. Never throws. */
 export type RejectionSource = () => Promise<LogExcerpt>;
 
 type Deps = { tails: readonly LogTail[]; clock: Pick<Clock, "nowNanos" | "monotonicMs">; log: Pick<Log, "warn"> };

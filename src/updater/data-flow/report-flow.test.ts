@@ -73,7 +73,7 @@ it.each<[string, (controls: Knobs) => void]>([
   expect(await reportTimes(32, { 1: announce, 18: change })).toEqual([1, 21, 26, 31]);
 });
 
-it("answers a watch at once, and returns to rest when it ends", async () => {
+it("answers a watch request at once, and returns to the normal interval when the watch ends", async () => {
   const watch = ({ receive }: Knobs) => receive({ customMessage: watchMessage({ everyMs: 2_000, forMs: 5_000 }) });
   expect(await reportTimes(90, { 1: announce, 18: watch })).toEqual([1, 18, 20, 22, 82]);
 });

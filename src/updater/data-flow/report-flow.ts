@@ -15,7 +15,10 @@ import type { RejectionSource } from "./rejection-source.ts";
 
 type Deps = { source: MetricsSource; rejections: RejectionSource; clock: Clock; log: Log };
 
-/** A window ends when the server receives its report, so errors that take longer wait for the next one. */
+/**
+ * How long a report waits for errors from the log. It is short because a window ends when the server receives the
+ * report. Late errors go into the next report.
+ */
 const ERRORS_WAIT_MS = 500;
 
 export class FlowReporting {
@@ -82,7 +85,7 @@ export class FlowReporting {
     this.stamp = stamp;
     if (reporter.dueInMs(clock.monotonicMs()) === 0) {
       const read = await source.read();
-      // After the counters, because the collector logs a response before it counts the items.
+      // Read the log after the counters, because the collector logs a response before it counts the items.
       if (!("unavailable" in read) && reporter.needsLog(read))
         reporter.noteLog({ ...(await rejections()), sampling: source.logSampling() });
       const newRun = (clock.nowNanos() / 1_000_000n).toString(36);

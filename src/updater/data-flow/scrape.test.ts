@@ -24,7 +24,7 @@ it.each<[string, RequestListener, number, object]>([
     { unavailable: "unreachable" },
   ],
   ["gives up on a silent server", () => undefined, 50, { unavailable: "unreachable" }],
-])("%s", async (_, answer, timeoutMs, scraped) => {
+])("a scrape %s", async (_, answer, timeoutMs, scraped) => {
   server = createServer(answer).listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;

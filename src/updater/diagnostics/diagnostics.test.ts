@@ -29,7 +29,7 @@ it("the redaction horizon moves only when a restart forgets a value, or the file
   expect(await restart(["new value"], 5)).toBe(5);
 });
 
-it("a report tells empty and unreadable references from missing ones", async () => {
+it("a report distinguishes empty and unreadable references from missing ones", async () => {
   const path = await newPath();
   await writeFile(path, "x", { mode: 0 });
   const running = { A: "a", B: " ", C: "" };

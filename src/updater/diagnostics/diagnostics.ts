@@ -17,11 +17,11 @@ import { reload, type ReloadDeps } from "./reload.ts";
 
 export type DiagnosticsDeps = HostAccess &
   ReloadDeps & {
-    /** Undefined: the host does not allow reading its logs. */
+    /** Undefined if the host does not allow reading its logs. */
     logs: HostLogs | undefined;
     horizon: RedactionHorizon;
     token: () => string;
-    /** Called after work that leaves much garbage. */
+    /** Called after memory-intensive work, so that garbage can be collected. */
     atRest: () => void;
   };
 
@@ -71,7 +71,9 @@ export class Diagnostics {
     }
   }
 
-  /** For log text that leaves the host in other messages. Undefined: the host does not allow that. */
+  /**
+   * The redaction for log text that other messages send to the server. Undefined if the host does not share its logs.
+   */
   async redaction(): Promise<Redaction | undefined> {
     if (this.deps.logs === undefined) return undefined;
     await this.inTurn(() => this.values());
@@ -87,7 +89,7 @@ export class Diagnostics {
     if (request !== undefined) void this.respond(request);
   }
 
-  /** One at a time, which bounds the load on the host and keeps reports in order. */
+  /** Runs one piece of work at a time, which bounds the load on the host and keeps reports in order. */
   private async inTurn<T>(work: () => Promise<T>): Promise<T> {
     const mine = this.turn.then(work);
     this.turn = mine.catch(() => undefined); // the caller gets the error

@@ -1,4 +1,4 @@
-/** The logs that operators may read. Their places come from the host's own configuration, never from a request. */
+/** The logs that operators may read. Their locations come from the host's own configuration, never from a request. */
 import { inOrder, linesOf, type LogRecord } from "../../domain/diagnostics/log-lines.ts";
 import type { LogLine, LogSource } from "../../domain/diagnostics/wire.ts";
 import { parseObject } from "../../domain/data-flow/wire.ts";
@@ -7,7 +7,7 @@ import { fileTail } from "../data-flow/log-tail.ts";
 import { runProgram } from "../host/run-program.ts";
 import type { Log } from "../host/service.ts";
 
-/** Oldest first. Throws if the log cannot be read. */
+/** Returns the records oldest first. Throws if the log cannot be read. */
 export type ReadLog = () => Promise<LogRecord[]>;
 export type HostLogs = Readonly<Record<LogSource, ReadLog>>;
 

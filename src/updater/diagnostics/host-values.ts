@@ -13,9 +13,9 @@ import type { HostDeps } from "../install/install-deps.ts";
 
 export type HostAccess = { host: HostDeps; launch: () => Promise<CollectorLaunch> };
 export type HostValues = {
-  /** As after a restart of the supervisor. */
+  /** How the collector would be launched after a restart of the supervisor. */
   launch: CollectorLaunch;
-  /** The environment of a collector that the running supervisor starts. Undefined: unknown. */
+  /** The environment of a collector that the running supervisor starts. Undefined if unknown. */
   running: Environment | undefined;
   /** The running supervisor's own environment, which has its credential. */
   supervisor: Environment | undefined;
@@ -87,7 +87,10 @@ function namesOf(environment: Environment | undefined): string[] | null {
   return names.length > LIMITS.variables ? null : names.toSorted();
 }
 
-/** The supervisor may have mounts of its own, such as a private /tmp or systemd's credentials. */
+/**
+ * The paths at which to look for `file`. The supervisor may have its own mounts, such as a private /tmp or systemd's
+ * credentials.
+ */
 export function placesOf({ launch, supervisorPid }: HostValues, file: string): string[] {
   // On Windows, the service's working directory is unknown, and opening a UNC path would contact another machine.
   if (process.platform === "win32") return /^[A-Za-z]:[\\/]/.test(file) ? [file] : [];
@@ -95,7 +98,7 @@ export function placesOf({ launch, supervisorPid }: HostValues, file: string): s
   return supervisorPid === undefined ? [path] : [path, `/proc/${supervisorPid}/root${path}`];
 }
 
-/** Undefined: unknown. */
+/** Whether the collector's account can read `path`. Undefined if that cannot be determined. */
 async function canRead(launch: CollectorLaunch, path: string, { clock }: HostDeps): Promise<boolean | undefined> {
   if (ownerOf(launch) === undefined)
     return await access(path, constants.R_OK).then(

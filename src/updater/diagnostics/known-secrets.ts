@@ -16,7 +16,7 @@ import { placesOf, readEffectiveConfig, type HostValues } from "./host-values.ts
 const MAX_FILE_BYTES = 64 * 1024;
 const MAX_EARLIER = 5_000;
 
-/** Values are remembered, because older lines can have one that was rotated or reverted since. */
+/** Keeps former values too, because older log lines can contain a secret that has since been rotated or reverted. */
 export class KnownSecrets {
   private readonly host: HostDeps;
   private readonly token: () => string;

@@ -9,7 +9,7 @@ import type { Files } from "../disk/files.ts";
 
 const stored = z.object({ salt: z.string(), digests: z.array(z.string()), sinceMs: z.number() });
 
-/** Takes all known values. Returns the time from which they are enough to redact a line, or 0 for all lines. */
+/** Takes all known secret values. Returns the time since which log lines can be safely redacted, or 0 if all can. */
 export type RedactionHorizon = (values: Iterable<string>, nowMs: number) => Promise<number>;
 
 export function redactionHorizon(

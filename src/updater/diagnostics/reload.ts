@@ -15,7 +15,7 @@ const MIN_HEALTH_MS = 4_000;
 
 export type ReloadDeps = {
   host: HostDeps;
-  /** Undefined: no collector is installed. */
+  /** Returns undefined if no collector is installed. */
   collectorPath: () => Promise<string | undefined>;
   /** Skips `work` during an update. */
   whileIdle: (work: () => Promise<void>) => Promise<void>;
@@ -39,7 +39,7 @@ export async function reload(values: HostValues, deps: ReloadDeps): Promise<Host
   });
   if (reason !== undefined) return { kind: "refused", reason };
   const timeoutMs = Math.max(MIN_HEALTH_MS, untilMs - clock.monotonicMs());
-  // Without repairs, because an update may begin during this wait.
+  // The health wait makes no repairs, because an update may begin during this wait.
   const { mending: _, ...probes } = health.deps;
   return await waitHealthy({ ...health.settings, successes: 3, intervalMs: 1_000, timeoutMs }, probes, deps).then(
     () => ({ kind: "reload", problem: null }),

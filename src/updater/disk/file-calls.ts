@@ -17,7 +17,7 @@ export type NewFile = {
 };
 
 export type FileCalls = {
-  /** Opens a new file; throws EEXIST when something is there. */
+  /** Opens a new file; throws EEXIST if the path exists. */
   create: (path: string, mode: number) => Promise<NewFile>;
   rename: (from: string, to: string) => Promise<void>;
   symlink: (target: string, path: string) => Promise<void>;
@@ -50,7 +50,7 @@ export const systemCalls: FileCalls = {
   syncFolder,
 };
 
-/** Windows cannot open a folder to flush it; its rename is durable with the journal of the file system. */
+/** Windows cannot open a folder to flush it. There, the file system's journal makes a rename durable. */
 async function syncFolder(path: string): Promise<void> {
   if (process.platform === "win32") return;
   const folder = await open(path, "r");
@@ -61,7 +61,7 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-/** The same calls, each performed by `perform`. Closing changes nothing and is left out. */
+/** Routes each call through `perform`, except `close`, which changes nothing on disk. */
 export function performed(calls: FileCalls, perform: Perform): FileCalls {
   return {
     create: async (path, mode) => {

@@ -22,7 +22,7 @@ let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), "updater-files-"))));
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** Runs `look` as often as the event loop lets it while `work` goes on; answers how often. */
+/** Calls `look` on every turn of the event loop until `work` settles. Returns the number of calls. */
 async function during(work: Promise<void>, look: () => void): Promise<number> {
   let looks = 0;
   const state = { ended: false };
@@ -37,10 +37,10 @@ async function during(work: Promise<void>, look: () => void): Promise<number> {
 }
 
 const KILLS = 12;
-/** More than one call writes at once, so that a kill could come between two. */
+/** Large enough that a kill can land in the middle of a write. */
 const SIZE = 4_000_000;
 const FILES = new URL("./files.ts", import.meta.url).href;
-/** Writes two texts in turn for ever, and says so each time. */
+/** A program that alternately writes two texts forever, and prints a line after each write. */
 const WRITER = `
 const { systemFiles } = await import(process.argv[1]);
 const texts = ["a", "b"].map((letter) => JSON.stringify({ text: letter.repeat(${SIZE}) }) + "\\n");
@@ -75,7 +75,7 @@ describe("durable files", () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it("a process that is killed while it writes, again and again, leaves one text or the other, whole [H5]", async () => {
+  it("a process that is killed during a write leaves the old or the new text intact [H5]", async () => {
     const path = join(root, "state.json");
     const texts = ["a", "b"].map((letter) => `${JSON.stringify({ text: letter.repeat(SIZE) })}\n`);
     for (let kill = 1; kill <= KILLS; kill++) {
@@ -83,7 +83,7 @@ describe("durable files", () => {
         stdio: ["ignore", "pipe", "inherit"],
       });
       for (let writes = 0; writes < 1 + (kill % 4); writes++) await once(writer.stdout, "data");
-      const watcher = watch(root); // the next one has begun when something changes
+      const watcher = watch(root); // a change means that the next write has begun
       await once(watcher, "change");
       writer.kill("SIGKILL");
       watcher.close();

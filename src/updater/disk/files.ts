@@ -29,24 +29,24 @@ export type Files = {
   rename: (from: string, to: string) => Promise<void>;
   /** Makes `path` a symlink to `target` by renaming a new one over it: readers see the old or the new one. */
   replaceSymlink: (target: string, path: string) => Promise<void>;
-  /** Copies bytes beside `to`, then renames over it. */
+  /** Copies to a temporary file next to `to`, then renames it to `to`. */
   copyDurably: (from: string, to: string, mode: number) => Promise<void>;
-  /** Removes file or folder; nothing there is fine. */
+  /** Removes a file or folder. A missing path is not an error. */
   remove: (path: string) => Promise<void>;
   makeFolder: (path: string, mode?: number) => Promise<void>;
-  /** Names in a folder; none when it does not exist. */
+  /** The names in a folder. Empty if the folder does not exist. */
   list: (path: string) => Promise<string[]>;
   readLink: (path: string) => Promise<string | undefined>;
   /** Whether it is a regular file. A link is not followed. */
   isFile: (path: string) => Promise<boolean>;
   /** SHA-256 in hex; undefined when there is no regular file. */
   hash: (path: string) => Promise<string | undefined>;
-  /** Opens a new file; fails when something is there already. */
+  /** Opens a new file; fails if the path exists. */
   create: (path: string, mode: number) => Promise<OutputFile>;
   freeBytes: (path: string) => Promise<number>;
 };
 
-/** Suffix of files that are being written. Whatever bears it at start is a leftover of a killed process. */
+/** Suffix of files that are being written. At startup, any such file is a leftover of a killed process. */
 export const TEMPORARY = ".tmp-";
 const temporary = (path: string): string => `${path}${TEMPORARY}${randomBytes(6).toString("hex")}`;
 
@@ -175,7 +175,7 @@ async function createFile(calls: FileCalls, path: string, mode: number, owner?: 
   };
 }
 
-/** File by file: each removal is a call of its own. */
+/** Removes recursively, with one call per entry. */
 async function remove(calls: FileCalls, path: string): Promise<void> {
   const found = await absentAs(lstat(path), undefined, ["ENOENT", "ENOTDIR"]);
   if (found === undefined) return;
@@ -193,12 +193,12 @@ async function makeFolder(calls: FileCalls, path: string, mode: number): Promise
 
 export const systemFiles: Files = createFiles(systemCalls);
 
-/** Files of the less trusted supervisor account are never larger than this. */
+/** The size limit for reading a file of the less trusted supervisor account. */
 export const MAX_FOREIGN_BYTES = 16 * 1024 ** 2;
 
 /**
  * Reads a file that another account may have placed: links are not followed, only regular files of at most 16 MiB are
- * read (a link to `/etc/shadow` or a pipe that never ends must do no harm). Undefined when there is none such.
+ * read (a link to `/etc/shadow` or a pipe that never ends must do no harm). Returns undefined if there is no such file.
  */
 export async function readForeignFile(path: string): Promise<Buffer | undefined> {
   const flags = constants.O_RDONLY | (constants.O_NOFOLLOW ?? 0) | (constants.O_NONBLOCK ?? 0);

@@ -1,4 +1,4 @@
-/** Finds the file system that holds a path. The path need not exist: its nearest existing parent counts. */
+/** Finds the file system that contains a path. The path need not exist: its nearest existing parent counts. */
 import { readFile, realpath, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { noexecMountIn } from "../../domain/updater/noexec.ts";
@@ -22,7 +22,10 @@ export async function mountPointOf(path: string): Promise<string> {
   return top;
 }
 
-/** The mount point, if it allows no execution. Undefined also where the mounts cannot be read, as on Windows. */
+/**
+ * The path's mount point if it is mounted `noexec`. Undefined otherwise, and where the mounts cannot be read, as on
+ * Windows.
+ */
 export async function noexecMountOf(path: string): Promise<string | undefined> {
   try {
     return noexecMountIn(await readFile("/proc/self/mountinfo", "utf8"), await nearestExisting(path));

@@ -22,7 +22,7 @@ describe("the lock", () => {
   it.each([
     ["", () => root],
     [" in a folder with a path that is too long for a socket", deepFolder],
-  ])("is held by one, refused to a second, and leaves nothing behind%s", async (_, folderOf) => {
+  ])("admits one owner at a time, and leaves no files after its release%s", async (_, folderOf) => {
     const folder = folderOf();
     const lock = await lockFolder(folder);
     await expect(lockFolder(folder)).rejects.toThrow(new RegExp(`process ${process.pid}`));
@@ -34,7 +34,7 @@ describe("the lock", () => {
 
   it.each([
     ["a process that is gone", '{"pid":1073741824,"started":"1"}'],
-    ["a process whose id is used again", `{"pid":${process.pid},"started":"1"}`],
+    ["a process whose PID was reused", `{"pid":${process.pid},"started":"1"}`],
     ["a writer that died while it wrote", '{"pid":'],
   ])("of %s is taken over", async (_, content) => {
     writeFileSync(join(root, "lock"), content);
@@ -53,7 +53,7 @@ describe("the lock", () => {
   });
 });
 
-/** As in a container: the holder's processes are numbered on their own. */
+/** A program that takes the lock and keeps running. The test runs it in its own PID namespace, as in a container. */
 const HOLDER = `
   const { lockFolder } = await import(process.argv[1]);
   await lockFolder(process.argv[2]);
@@ -64,7 +64,7 @@ if (namespaceFlags === undefined)
   console.warn("skipped: a holder in another container (unshare may not make a pid namespace here)");
 
 describe.skipIf(namespaceFlags === undefined)("a holder in another container", () => {
-  it("is seen while it lives, and not after it was killed", async () => {
+  it("keeps the lock while it runs, and loses it when it is killed", async () => {
     const lib = new URL("folder-lock.ts", import.meta.url).href;
     const inside = [process.execPath, "--input-type=module", "-e", HOLDER, lib, root];
     const child = spawn("unshare", [...(namespaceFlags ?? []), ...inside], {
@@ -77,7 +77,7 @@ describe.skipIf(namespaceFlags === undefined)("a holder in another container", (
 
     child.kill("SIGKILL");
     await exited;
-    await once(child.stdout, "close"); // the holder itself has it open, too
+    await once(child.stdout, "close"); // the pipe closes only when the holder has exited too
     const lock = await lockFolder(root);
     expect(existsSync(join(root, "lock"))).toBe(true);
     await lock.release();

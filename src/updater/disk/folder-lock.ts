@@ -24,14 +24,15 @@ const TRIES = 3;
 /** The longest path in `sockaddr_un`, without the NUL. Longer paths are silently truncated. */
 const SOCKET_PATH_BYTES = 107;
 
-/** Takes the lock. Throws `CannotStart` while another updater that lives holds it. */
+/** Takes the lock. Throws `CannotStart` if another running updater holds it. */
 export async function lockFolder(folder: string, files: Files = systemFiles): Promise<Lock> {
   const path = join(folder, LOCK);
   const own = IS_WINDOWS
     ? { started: String(performance.timeOrigin) }
     : (await listProcesses()).find(({ pid }) => pid === process.pid);
   const mine: Holder = { pid: process.pid, started: own?.started ?? "" };
-  const sign = await (IS_WINDOWS ? lockBeside : listenBeside)(signOf(path, mine)); // first, so that a lock's writer is seen alive
+  // Before the lock file exists, so that the new lock never looks stale.
+  const sign = await (IS_WINDOWS ? lockBeside : listenBeside)(signOf(path, mine));
   try {
     await create(path, JSON.stringify(mine), files);
   } catch (error) {
@@ -101,7 +102,7 @@ async function removeStaleLock(path: string, held: string, files: Files): Promis
 
 async function aliveOwner(path: string, held: string): Promise<Owner | undefined> {
   const named = parse(held);
-  if (named === undefined) return undefined; // its writer died while it wrote
+  if (named === undefined) return undefined; // the lock's owner died while writing it
   if (IS_WINDOWS)
     return (await isOpenElsewhere(signOf(path, named))) ? { pid: named.pid, elsewhere: false } : undefined;
   const here = (await listProcesses()).some(({ pid, started }) => pid === named.pid && started === named.started);
@@ -140,9 +141,12 @@ const isOpenElsewhere = async (path: string): Promise<boolean> =>
     ({ code }: NodeJS.ErrnoException) => code === "EBUSY",
   );
 
-/** Listens until the process ends. Undefined where the file system has no sockets: there the id and start time must do. */
+/**
+ * Listens on `socket` until it is closed. Returns undefined if the file system has no sockets; the PID and start time
+ * then identify the owner.
+ */
 async function listenBeside(socket: string): Promise<Sign | undefined> {
-  if (!(await answers(socket))) await rm(socket, { force: true }); // of a process that had our id, and died
+  if (!(await answers(socket))) await rm(socket, { force: true }); // left by a dead process with the same PID
   return await byShortPath(socket, async (address) => {
     const server = createServer((connection) => connection.destroy());
     await new Promise<void>((resolve, reject) => {

@@ -10,7 +10,7 @@ beforeEach(() => void (root = mkdtempSync(join(tmpdir(), "updater-folder-"))));
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 describe("the updater's folders", () => {
-  it("are made for our account alone", async () => {
+  it("are created accessible only to the updater's account", async () => {
     await prepareFolder(join(root, "state"), 0o700);
     expect(statSync(join(root, "state")).mode & 0o777).toBe(0o700);
     await prepareFolder(join(root, "state"), 0o700);
@@ -31,25 +31,28 @@ describe("the updater's folders", () => {
   });
 });
 
-/** The contract's sentence, clause by clause ("Signature verification"). */
+/** Covers each token file rule in the protocol's section "Signature verification". */
 describe("the token file", () => {
   const own = process.getuid?.() ?? 0;
   const [WRITABLE, READABLE] = ["writable", "readable"];
   it.each<[clause: string, mode: number, texts: string[]]>([
-    ["ours alone", 0o600, []],
+    ["accessible only to its owner", 0o600, []],
     ["readable by its group", 0o640, []],
     ["writable by its group", 0o620, [WRITABLE]],
     ["writable by others", 0o602, [WRITABLE]],
     ["readable by others", 0o604, [READABLE]],
     ["readable and writable by everybody", 0o666, [WRITABLE, READABLE]],
-  ])("%s is warned about if unsafe, by setting and path, never by content [U97]", async (_, mode, texts) => {
-    const path = join(root, "token");
-    writeFileSync(path, "hunter2");
-    chmodSync(path, mode);
-    expect(await tokenFileWarnings("server.tokenFile", path)).toEqual(
-      texts.map((text) => mentioning("server.tokenFile", path, text)),
-    );
-  });
+  ])(
+    "%s causes a warning only if unsafe, which names the setting and path but not the content [U97]",
+    async (_, mode, texts) => {
+      const path = join(root, "token");
+      writeFileSync(path, "hunter2");
+      chmodSync(path, mode);
+      expect(await tokenFileWarnings("server.tokenFile", path)).toEqual(
+        texts.map((text) => mentioning("server.tokenFile", path, text)),
+      );
+    },
+  );
 
   it.skipIf(own !== 0)(
     "owned by another account is warned about (only the superuser can give a file away) [U98]",
@@ -58,12 +61,12 @@ describe("the token file", () => {
       writeFileSync(path, "hunter2", { mode: 0o600 });
       chownSync(path, 65_534, 65_534);
       expect(await tokenFileWarnings("server.tokenFile", path)).toEqual([mentioning("server.tokenFile", path)]);
-      // its own account's file is nobody else's, whichever account that is
+      // No warning if the updater runs as the file's owner.
       expect(await tokenFileWarnings("server.tokenFile", path, 65_534)).toEqual([]);
     },
   );
 
-  it("owned by root is as good as our own", async () => {
+  it("owned by root causes no ownership warning", async () => {
     const asRoot = await tokenFileWarnings("server.tokenFile", "/etc/passwd", 0);
     expect(await tokenFileWarnings("server.tokenFile", "/etc/passwd", 65_534)).toEqual(asRoot);
   });

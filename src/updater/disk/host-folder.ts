@@ -6,7 +6,7 @@ export class CannotStart extends Error {
   override readonly name = "CannotStart";
 }
 
-/** Makes a folder of ours, or checks one that exists. Throws `CannotStart` when others can write to it. */
+/** Creates a folder, or checks an existing one. Throws `CannotStart` if other accounts own it or can write to it. */
 export async function prepareFolder(path: string, mode: 0o700 | 0o755, inContainer = false): Promise<void> {
   try {
     await mkdir(path, { recursive: true, mode });
@@ -25,7 +25,7 @@ export async function prepareFolder(path: string, mode: 0o700 | 0o755, inContain
     throw new CannotStart(`the directory ${path} is writable by others (run chmod ${mode.toString(8)} on it)`);
 }
 
-/** What is wrong with the file that holds the token; the texts name setting and path, never the content. */
+/** Warnings about the token file's owner and mode. They name the setting and the path, never the content. */
 export async function tokenFileWarnings(
   setting: string,
   path: string,

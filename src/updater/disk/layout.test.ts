@@ -34,7 +34,7 @@ const layoutOf = (activation: "symlink" | "copy", files: Files = systemFiles) =>
   new Layout({ installDir: root, binary: "otelcol", activation }, files);
 const names = () => readdirSync(join(root, "versions")).toSorted();
 
-/** Files that fail at calls of a kind, from the `from`-th one on, once `broken`. */
+/** File operations that fail for effects of `kind`, starting with call number `from`, while `state.broken` is true. */
 function failing(kind: EffectKind, code: string, from = 1) {
   const state = { broken: true, calls: 0 };
   const { files } = portsOf(async (it, target, work) => {
@@ -45,7 +45,7 @@ function failing(kind: EffectKind, code: string, from = 1) {
   return { state, files };
 }
 
-/** Reads the link until it read it 200,000 times and its standard input is closed. */
+/** A program that reads the link at least 200,000 times, and until its standard input is closed. */
 const READER = `
 const { readlinkSync } = require("node:fs");
 const seen = {};
@@ -64,7 +64,7 @@ process.stdout.write("reading");
 `;
 
 describe("the active version", () => {
-  it("is one whole version at each of 200,000 readlinks of another process during 50 swaps and more", async () => {
+  it("is always the old or the new one for another process that reads the link during many swaps", async () => {
     const layout = layoutOf("symlink");
     await layout.activate("0.160.0");
     const reader = spawn(process.execPath, ["-e", READER, join(root, "current")], {
@@ -86,17 +86,20 @@ describe("the active version", () => {
     expect([reads >= 200_000, swaps >= 50]).toEqual([true, true]);
   }, 120_000);
 
-  it.each(["symlink", "copy"] as const)("has the same name with and without its hash, by %s", async (activation) => {
-    const layout = layoutOf(activation);
-    const both = async () => [await layout.activeVersion(), (await layout.active())?.version];
-    expect(await both()).toEqual([undefined, undefined]);
-    await layout.activate("0.161.0");
-    expect(await both()).toEqual(["0.161.0", "0.161.0"]);
-    rmSync(layout.versionBinary("0.161.0"));
-    expect(await both()).toEqual([undefined, undefined]);
-    symlinkSync(layout.versionBinary("0.160.0"), layout.versionBinary("0.161.0"));
-    expect(await both()).toEqual([undefined, undefined]);
-  });
+  it.each(["symlink", "copy"] as const)(
+    "is the same from activeVersion() and active(), with activation %s",
+    async (activation) => {
+      const layout = layoutOf(activation);
+      const both = async () => [await layout.activeVersion(), (await layout.active())?.version];
+      expect(await both()).toEqual([undefined, undefined]);
+      await layout.activate("0.161.0");
+      expect(await both()).toEqual(["0.161.0", "0.161.0"]);
+      rmSync(layout.versionBinary("0.161.0"));
+      expect(await both()).toEqual([undefined, undefined]);
+      symlinkSync(layout.versionBinary("0.160.0"), layout.versionBinary("0.161.0"));
+      expect(await both()).toEqual([undefined, undefined]);
+    },
+  );
 
   it("has the hash of all its bytes, also when they take several reads", async () => {
     const content = "0123456789".repeat(250_000);
@@ -106,7 +109,7 @@ describe("the active version", () => {
     expect((await layout.active())?.binarySha256).toBe(createHash("sha256").update(content).digest("hex"));
   });
 
-  it("is activated again on a full disk: nothing has to change", async () => {
+  it("can be activated again on a full disk", async () => {
     await layoutOf("symlink").activate("0.160.0");
     await layoutOf("symlink", failing("symlink", "ENOSPC").files).activate("0.160.0");
     await layoutOf("copy").activate("0.160.0");
@@ -144,12 +147,12 @@ describe("a version's folder", () => {
     ]);
     expect([placed?.status, state.calls]).toEqual(["rejected", 3]);
     state.broken = false;
-    await layoutOf("symlink", files).sweep(); // a start after it
+    await layoutOf("symlink", files).sweep(); // as at the next start
     expect(names()).toEqual(["0.160.0", "0.161.0"]);
     expect(readFileSync(join(root, "versions/0.160.0/otelcol"), "utf8")).toBe("0.160.0");
   });
 
-  it("is never pruned while it is active or the one before, however old, and by whatever count [U74][H7]", async () => {
+  it("of the active or the previous version is never pruned, regardless of age or keepVersions [U74][H7]", async () => {
     const [early, late] = ["2026-01-01T00:00:00.000Z", "2026-02-01T00:00:00.000Z"];
     const all = ["0.158.0", "0.159.0", "0.160.0", "0.161.0"];
     for (const active of all)

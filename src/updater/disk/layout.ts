@@ -14,7 +14,7 @@ import { TEMPORARY, type Files } from "./files.ts";
 /** Name of the install marker in each version folder. */
 export const INSTALL_MARKER = "install.json";
 const PREVIOUS_SUFFIX = ".previous";
-/** Folders in `versions/` that are not versions: staged, moved out of the way, or on their way out. Swept at start. */
+/** Folders in `versions/` that are not versions: staged, replaced or being deleted. Cleaned up at startup. */
 export const STAGING_PREFIX = ".staging-";
 const REPLACED_PREFIX = ".replaced-";
 const DROPPED_PREFIX = ".dropped-";
@@ -25,7 +25,7 @@ const Marker = z.object({
   /** Empty for a container's seed: it came from no archive. */
   archiveSha256: z.union([hex64, z.literal("")]),
   binarySha256: hex64,
-  /** Active before this one; empty if none. */
+  /** The version that was active before this one. Empty if there was none. */
   previousVersion: z.string(),
   installedAt: z.string(),
   source: z.enum(["package", "image"]),
@@ -36,7 +36,7 @@ export type LayoutSettings = { installDir: string; binary: string; activation: "
 
 export type Active = {
   version: string;
-  /** Absent on a host whose version was put there by hand. */
+  /** Absent if the version was installed manually. */
   marker?: InstallMarker;
   /** The hash of the binary on disk. */
   binarySha256: string;
@@ -45,7 +45,7 @@ export type Active = {
 export class Layout {
   readonly settings: LayoutSettings;
   readonly versions: string;
-  /** What the supervisor's configuration points at. */
+  /** The collector path in the supervisor's configuration. It is the same for all versions. */
   readonly stable: string;
   private readonly files: Files;
 
@@ -72,11 +72,11 @@ export class Layout {
       const read = Marker.safeParse(JSON.parse(text));
       return read.success && read.data.version === version ? read.data : undefined;
     } catch {
-      return undefined; // an unreadable marker proves nothing: as if there were none
+      return undefined; // an unreadable marker counts as missing
     }
   }
 
-  /** Versions whose marker is there and unreadable: they count as put there by hand. */
+  /** The versions whose marker exists but is unreadable. They count as installed manually. */
   async lostMarkers(): Promise<string[]> {
     const lost: string[] = [];
     for (const version of await this.installed()) {
@@ -86,7 +86,7 @@ export class Layout {
     return lost;
   }
 
-  /** Versions on disk that hold a binary. */
+  /** The versions whose folder contains a binary. */
   async installed(): Promise<string[]> {
     const { binary } = this.settings;
     const names = (await this.files.list(this.versions)).filter((name) => normalizeVersion(name) === name);
@@ -124,7 +124,7 @@ export class Layout {
     return normalizeVersion(name) === name ? name : undefined;
   }
 
-  /** With copies the version is the one whose bytes are in place. */
+  /** With `activation: copy`, the active version is the one whose hash matches the copy. */
   private async copiedVersion(): Promise<string | undefined> {
     const bytes = await this.files.hash(this.stable);
     if (bytes === undefined) return undefined;
@@ -211,7 +211,7 @@ export class Layout {
     await files.remove(aside);
   }
 
-  /** Removes what a killed attempt left: staged and replaced folders, files and links that never got their name. */
+  /** Cleans up after a killed attempt: staged, replaced and dropped folders, and temporary files and links. */
   async sweep(): Promise<void> {
     const { files } = this;
     const { installDir } = this.settings;

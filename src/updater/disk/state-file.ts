@@ -10,8 +10,8 @@ export type StateRead<T> = { state: "ok"; value: T } | { state: "absent" } | { s
 const BROKEN = ".broken";
 
 /**
- * A file that is empty, truncated, zeroed or of the wrong shape is quarantined (the newest one is kept) and
- * logged. If even that fails, the next start finds it again.
+ * A file that is empty, truncated, zeroed or of the wrong shape is quarantined (the newest one is kept) and logged. If
+ * quarantining fails, the next start tries again.
  */
 export async function readState<S extends z.ZodType>(
   { folder, files, log }: StateFolder,
@@ -36,7 +36,7 @@ function parse<S extends z.ZodType>(text: string, schema: S): z.output<S> | unde
   try {
     return schema.safeParse(JSON.parse(text)).data;
   } catch {
-    return undefined; // no JSON: the caller moves it aside
+    return undefined; // not JSON; the caller quarantines the file
   }
 }
 

@@ -48,7 +48,7 @@ const DAMAGES: Readonly<Record<string, (whole: Buffer) => Buffer>> = {
   "another shape": () => Buffer.from("[]\n"),
 };
 
-/** A host that was cut off between the activation of 0.161.0 and its start, with every file that it can have. */
+/** A host that was interrupted after activating 0.161.0 and before starting it. It has every state file. */
 async function cutOff(): Promise<TestHost> {
   const host = new TestHost();
   unlinkSync(join(host.installDir, "current"));
@@ -85,9 +85,9 @@ async function cutOff(): Promise<TestHost> {
 const pathOf = (host: TestHost, file: string): string =>
   file === INSTALL_MARKER ? join(host.installDir, "versions/0.161.0", file) : join(host.stateDir, file);
 
-describe("an interrupted host with a state file that is", () => {
+describe("startup of an interrupted host", () => {
   it.each(FILES.flatMap((file) => Object.keys(DAMAGES).map((damage) => [damage, file] as const)))(
-    "%s: %s; startup reports it, repairs the host and accepts offers [H17]",
+    "with the damage '%s' to %s reports it, repairs the host and accepts offers [H17]",
     async (damage, file) => {
       const host = await cutOff();
       const path = pathOf(host, file);
@@ -123,7 +123,7 @@ describe("an interrupted host with a state file that is", () => {
     },
   );
 
-  it("from a newer version with unknown keys: only the journal is lost, and the files on disk decide [H17]", async () => {
+  it("with unknown keys from a newer version discards only the journal, and recovers from the files on disk [H17]", async () => {
     const host = await cutOff();
     const uid = await host.state().instanceUid();
     const newer = (value: unknown): unknown =>
@@ -149,7 +149,7 @@ describe("an interrupted host with a state file that is", () => {
     host.remove();
   });
 
-  it("intact: no loss is reported", async () => {
+  it("with intact state files reports no loss", async () => {
     const host = await cutOff();
     await recover({ host: host.deps(server, authority), state: host.state(), backoff: await host.backoff() });
     expect(host.log.filter(({ text }) => text.includes("unreadable"))).toEqual([]);

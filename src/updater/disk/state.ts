@@ -33,7 +33,7 @@ const Attempt = z.object({
 
 const hex = z.string().regex(/^[0-9a-f]*$/);
 const Packages = z.object({
-  /** The set that was installed last. */
+  /** The package that was installed last. Null if none is known. */
   installed: z.object({ version: z.string(), archiveSha256: hex, packageHash: hex, allPackagesHash: hex }).nullable(),
   /** The answer to the last offer. */
   answer: z

@@ -1,6 +1,6 @@
 /**
- * Keeps an adopted collector's configuration until one from Git is applied. When the first one fails, the server sends its
- * base configuration, which carries no data. The server never had the adopted one, so the host puts it back.
+ * Keeps an adopted collector's configuration until one from Git is applied. When the first one fails, the server sends
+ * its base configuration, which carries no data. The server never had the adopted one, so the host restores it.
  */
 import { createHash } from "node:crypto";
 import { lstat } from "node:fs/promises";
@@ -31,7 +31,10 @@ const SupervisorState = z.object({
 
 export const savedConfigPath = ({ supervisor }: Folders): string => join(supervisor.storageDir, SAVED_CONFIG_FILE);
 
-/** The supervisor must be stopped. It merges the files in the order of their names. */
+/**
+ * Writes `configs` as the supervisor's saved remote configuration. The supervisor must be stopped. It merges the files
+ * in the order of their names.
+ */
 export async function saveAdoptedConfig(
   settings: Folders,
   configs: readonly string[],
@@ -63,7 +66,10 @@ export async function watchAdoptedConfig(
   }
 }
 
-/** One check. False once there is nothing left to keep. */
+/**
+ * Restores the adopted configuration if the server's base configuration has replaced it. Returns false once there is no
+ * adopted configuration to keep.
+ */
 export async function keepAdoptedConfig({ settings, host }: AdoptedDeps): Promise<boolean> {
   const file = join(settings.stateDir, ADOPTED_FILE);
   const stored = await systemFiles.read(file);
@@ -79,7 +85,7 @@ export async function keepAdoptedConfig({ settings, host }: AdoptedDeps): Promis
   if (!(await host.service.isRunning())) return true;
   await host.service.stop();
   try {
-    // The server may have sent another one before the stop. Under the same hash, it does not send its base again.
+    // Read again, because another configuration may have arrived. Keeping the hash stops the server from resending.
     const last = await readSaved(settings);
     if (last !== undefined && isBase(last)) {
       await saveAdoptedConfig(settings, configs, await lstat(savedConfigPath(settings)), last.configHash);
@@ -103,13 +109,13 @@ async function readSaved(settings: Folders): Promise<AgentRemoteConfig | undefin
   try {
     return bytes === undefined || bytes.length === 0 ? undefined : decodeRemoteConfig(bytes);
   } catch {
-    return undefined; // the supervisor writes it in place
+    return undefined; // the supervisor writes the file in place, so it may be incomplete
   }
 }
 
 async function isApplied({ supervisor }: Folders, { configHash }: AgentRemoteConfig): Promise<boolean> {
   const text = (await readForeignFile(join(supervisor.storageDir, SUPERVISOR_STATE_FILE)))?.toString("utf8") ?? "";
-  // As strings throughout: a hash such as 12e4 would read as a number.
+  // Parse all values as strings: a hash such as 12e4 would otherwise become a number.
   const last = SupervisorState.safeParse(parse(text, { schema: "failsafe" })).data?.last_remote_config_status;
   return (
     last?.status === String(REMOTE_CONFIG_STATUS.applied) &&

@@ -31,14 +31,14 @@ import { systemctl, type Unit } from "./units.ts";
 export type Adoption = {
   binary: string;
   version: string;
-  /** Undefined for a build that does not list them. */
+  /** Undefined if the build does not list its components. */
   components: ComponentList | undefined;
-  /** The contents of its `--config` files, in order. */
+  /** The contents of the service's `--config` files, in order. */
   configs: string[];
-  /** Its `--feature-gates` options. */
+  /** The service's `--feature-gates` options. */
   args: string[];
   account: Owner;
-  /** Give the supervisor's service the account and the environment of the old one. */
+  /** The files that give the supervisor's service the account and environment of the adopted service. */
   files: PlannedFile[];
   /** Lines for the user, about what does not carry over. */
   notes: string[];
@@ -61,7 +61,7 @@ export async function planAdoption(unit: Unit, settings: UpdaterSettings, server
     const unitSettings = serviceSettings(await systemctl("cat", unit.name));
     refuseFor(wrapperProblem(binary, await headOf(binary)) ?? unitProblem(unit.property, unitSettings));
     refuseFor(unit.environment === undefined ? "one of its EnvironmentFile= files cannot be read" : undefined);
-    // Before the program is run, which must not happen to a service that is no collector.
+    // Check the options first: the program must not be run unless it is a collector.
     const { configFiles, args } = readCollectorOptions(options);
     const folder = workingFolderOf(unit);
     const texts = await Promise.all(configFiles.map((file) => readFile(resolve(folder ?? "/", file), "utf8")));
@@ -117,7 +117,7 @@ async function inspectBuild(file: string, account: Owner) {
   return { version, output, components: read?.ok === true ? read.list : undefined };
 }
 
-/** In systemd's order: a later assignment wins. */
+/** The unit's variables as one environment file, in systemd's order: a later assignment wins. */
 function environmentFile({ property, environmentText }: Unit): string {
   const { variables, isComplete } = inlineEnvironment(property("Environment"));
   if (!isComplete) throw new Error("systemd does not show one of its Environment= values. Move it to EnvironmentFile=");

@@ -17,7 +17,10 @@ export class Changes {
     this.undos.push(undo);
   }
 
-  /** Writes a configuration file, through a link if it is one. An existing file keeps its owner. False if unchanged. */
+  /**
+   * Writes a configuration file, through a link if it is one. An existing file keeps its owner. Returns false if
+   * nothing changed.
+   */
   async write(path: string, content: string, mode: number): Promise<boolean> {
     const target = await realpath(path).catch(() => path);
     const before = await stat(target).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** The options of `enroll`. The token is never an argument, because other users can read those. */
+/** The options of `enroll`. The token is never an argument, because other users can read the command line. */
 import { addAbortSignal } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { InvalidArgumentError, Option, type Command } from "commander";
@@ -105,7 +105,7 @@ async function runEnroll(options: Options, context: Context): Promise<number> {
     argv: context.argv,
     timeoutMs: options.timeout,
   };
-  const { enroll } = await import("./enroll.ts"); // the running updater has no use for it
+  const { enroll } = await import("./enroll.ts"); // loaded lazily to keep the running updater small
   try {
     const outcome = await enroll(request, options.json === true ? { ...context, say: context.complain } : context);
     if (options.json === true) context.say(JSON.stringify(outcome));
@@ -125,7 +125,7 @@ function adoptChoice({ adopt, adoptUnit }: Options): string | boolean {
   return read.name;
 }
 
-/** Also takes the OpAMP endpoint. The error does not repeat the value, which may hold a password. */
+/** The origin of the server's public URL or OpAMP endpoint. The error omits the value, which may contain a password. */
 export function serverOrigin(value: string): string {
   const url = URL.parse(value.replace(/^ws/i, "http"));
   const isPlain = url?.href === `${url?.origin}/` || url?.href === `${url?.origin}${BRAND.opampPath}`;
@@ -148,7 +148,7 @@ async function readEnvFiles({ envFile = [], tokenFile }: Options, { signal }: Co
   return await Promise.all(envFile.map((file) => readNamed("--env-file", file, read)));
 }
 
-/** From the option, the environment, or an earlier enrollment, in this order. */
+/** Reads the token from `--token-file`, the environment, or an earlier enrollment, in this order. */
 async function readToken(file: string | undefined, { env, signal }: Context): Promise<string> {
   let token: string | undefined;
   if (file === "-") token = await buffer(addAbortSignal(signal, process.stdin)).then(decodeSecret, () => undefined);
@@ -157,7 +157,7 @@ async function readToken(file: string | undefined, { env, signal }: Context): Pr
     token =
       env[TOKEN_VARIABLE] ?? (await readSecretText(hostLayoutOf(process.platform).paths.token).catch(() => undefined));
   if (token === undefined) throw new CannotStart(`no enrollment token: pass --token-file or set ${TOKEN_VARIABLE}`);
-  // It goes into a header and an environment file as it is.
+  // The token is written unescaped into an HTTP header and an environment file.
   if (!/^[\w.~+/=-]+$/.test(token.trim()))
     throw new CannotStart("the enrollment token must be one word, as `myrctl tokens create enrollment` prints it");
   return token.trim();

@@ -29,7 +29,7 @@ describe("--server", () => {
     ["https://fleet.example.com/", "https://fleet.example.com"],
     ["wss://fleet.example.com:8443/v1/opamp", "https://fleet.example.com:8443"],
     ["http://127.0.0.1:8080", "http://127.0.0.1:8080"],
-  ])("takes %s", (value, origin) => expect(serverOrigin(value)).toBe(origin));
+  ])("accepts %s", (value, origin) => expect(serverOrigin(value)).toBe(origin));
 
   it.each(["fleet.example.com", "ftp://a.test", "https://a.test/ui", "https://a.test/?", "https://me:secret@a.test"])(
     "refuses %s",
@@ -37,18 +37,21 @@ describe("--server", () => {
   );
 });
 
-it.each([401, 404, 302, 503])("reports a server that answers %i, and then one that is gone", async (status) => {
-  const server = createServer((_, response) => response.writeHead(status).end()).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const probe = { endpoint: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`, token: "secret", tls: {} };
-  const problem = await probeServer(probe);
-  await once(server.close(), "close");
-  expect(problem?.replace(probe.endpoint, "")).toContain(String(status));
-  expect(problem).not.toContain("secret");
-  expect(await probeServer(probe)).toContain("ECONNREFUSED");
-});
+it.each([401, 404, 302, 503])(
+  "the server probe reports HTTP %i without the token, and then a refused connection",
+  async (status) => {
+    const server = createServer((_, response) => response.writeHead(status).end()).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const probe = { endpoint: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`, token: "secret", tls: {} };
+    const problem = await probeServer(probe);
+    await once(server.close(), "close");
+    expect(problem?.replace(probe.endpoint, "")).toContain(String(status));
+    expect(problem).not.toContain("secret");
+    expect(await probeServer(probe)).toContain("ECONNREFUSED");
+  },
+);
 
-it("carries a public trusted root that the verifier can load", async () => {
+it("the built-in public trusted root can be loaded by the verifier", async () => {
   const file = join(await newFolder(), "trusted_root.json");
   await writeFile(file, publicTrustedRoot());
   expect((await loadTrustedRoot(file)).certificateAuthorities).not.toHaveLength(0);
@@ -76,10 +79,34 @@ describe("an adopted configuration", () => {
   const { applied, applying, failed } = REMOTE_CONFIG_STATUS;
   const base = BASE_CONFIG.body;
   it.each([
-    ["stays available when the first one fails", "git", failed, true, { open: true, runs: "git", restarts: 0 }],
-    ["is dropped when the first one is applied", "git", applied, true, { open: false, runs: "git", restarts: 0 }],
-    ["waits while the base is being applied", base, applying, true, { open: true, runs: base, restarts: 0 }],
-    ["replaces the base, once", base, applied, true, { open: true, runs: "adopted", restarts: 1 }],
+    [
+      "stays available when the first configuration from Git fails",
+      "git",
+      failed,
+      true,
+      { open: true, runs: "git", restarts: 0 },
+    ],
+    [
+      "is dropped when the first configuration from Git is applied",
+      "git",
+      applied,
+      true,
+      { open: false, runs: "git", restarts: 0 },
+    ],
+    [
+      "is not restored while the base configuration is still being applied",
+      base,
+      applying,
+      true,
+      { open: true, runs: base, restarts: 0 },
+    ],
+    [
+      "replaces the applied base configuration, with one restart",
+      base,
+      applied,
+      true,
+      { open: true, runs: "adopted", restarts: 1 },
+    ],
     ["leaves a stopped supervisor stopped", base, applied, false, { open: true, runs: base, restarts: 0 }],
   ])("%s", async (_, body, status, isRunning, expected) => {
     const folder = await newFolder();

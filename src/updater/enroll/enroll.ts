@@ -84,7 +84,7 @@ async function apply(run: Run): Promise<Outcome> {
   const { supervisor, updater } = system;
   const replaced = replacement.units.map(serviceOf);
   const disturbed = new Set<Service>();
-  // Registered first, so that they run last, on the restored files.
+  // These undos are registered first, so that they run last, after the files are restored.
   for (const service of [...replaced, updater, supervisor])
     if (service.isActive) changes.onUndo(async () => disturbed.has(service) && (await service.start()));
   changes.onUndo(system.reload);
@@ -151,7 +151,7 @@ async function isCollectorHealthy(settings: UpdaterSettings): Promise<boolean> {
 
 async function waitForCollector({ plan, timeoutMs, signal }: Run, subject: string): Promise<void> {
   const { health, service } = hostOf(plan.settings);
-  // Without repairs: one of them would move the saved configuration aside, and the empty collector would pass.
+  // No repairs: one would quarantine the saved configuration, and a collector without pipelines would then pass.
   const { mending: _, ...deps } = health.deps;
   try {
     await waitHealthy({ ...health.settings, ...HEALTH, timeoutMs }, deps, { signal });

@@ -75,7 +75,7 @@ function unitProblems({ name, loadState }: Unit, updater: Unit): string[] {
   return problems;
 }
 
-/** A host without the Debian package has only the executable. */
+/** The unit files that the host lacks. Without the Debian package, it has only the executable. */
 function missingUnits(settings: UpdaterSettings, program: readonly string[], ...units: Unit[]): PlannedFile[] {
   const paths = units.flatMap((unit) => [unit.property("FragmentPath"), ...unit.property("DropInPaths").split(" ")]);
   const present = new Set(paths.map((path) => basename(path)));

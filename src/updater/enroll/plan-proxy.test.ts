@@ -18,7 +18,7 @@ test.each([
   [{ HTTPS_PROXY: "new:2" }, SAVED, { HTTPS_PROXY: "new:2" }, true],
   [{ HTTPS_PROXY: "new:2", NO_PROXY: "fleet.test" }, undefined, {}, false],
   [{ HTTPS_PROXY: "new:2", NO_PROXY: "fleet.test" }, SAVED, { HTTPS_PROXY: "new:2", NO_PROXY: "fleet.test" }, true],
-])("with %j and the file %j, the service gets %j", (own, saved, env, isWritten) => {
+])("with the environment %j and the saved file %j, the service gets %j", (own, saved, env, isWritten) => {
   const plan = planProxy(SERVER, own, saved);
   expect([plan.env, plan.content !== undefined]).toEqual([env, isWritten]);
 });

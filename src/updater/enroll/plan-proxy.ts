@@ -3,13 +3,13 @@ import { hasProxy, isProxied, readVariable, type Environment } from "../../net/p
 import { parseEnvironment } from "../host/environment.ts";
 
 export type ProxyPlan = {
-  /** What the service will have, and so what the server is checked with. */
+  /** The proxy variables that the service will have. The server probe uses them too. */
   env: Environment;
-  /** The new content of the service's file. Undefined: leave it. */
+  /** The new content of the service's proxy file. Undefined leaves the file unchanged. */
   content: string | undefined;
 };
 
-/** `saved` is the file's present content. A first file is written only if the server is behind the proxy. */
+/** `saved` is the proxy file's current content. A missing file is created only if the server is behind the proxy. */
 export function planProxy(endpoint: string, own: Environment, saved: string | undefined): ProxyPlan {
   if (!hasProxy(own)) return { env: parseEnvironment(saved ?? ""), content: undefined };
   if (saved === undefined && !isProxied(new URL(endpoint), own)) return { env: {}, content: undefined };

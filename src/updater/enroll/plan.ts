@@ -43,7 +43,7 @@ export type EnrollRequest = {
   transport: SnippetTransport | undefined;
   variables: VariableChanges;
   logs: boolean | undefined;
-  /** The unit to adopt, or true for the one of the collector's package. */
+  /** The unit to adopt, or true for the unit of the collector's package. */
   adopt: string | boolean;
   /** The arguments of this run, for advice that repeats them. */
   argv: readonly string[];
@@ -62,7 +62,7 @@ export type Plan = {
   replacement: Replacement<Unit>;
   /** Whether the updater reaches the server through a proxy. */
   usesProxy: boolean;
-  /** `former`: the secret that the host had. */
+  /** `former` is the host's secret before this enrollment. */
   credential: Obtained & { former: string | undefined };
 };
 
@@ -170,7 +170,7 @@ async function identifySupervisor(command: readonly string[]): Promise<Superviso
   return build;
 }
 
-/** The root comes from the operator or from this program, never from the server whose offers it verifies. */
+/** The trusted root comes from the operator or from this program, never from the server whose offers it verifies. */
 async function planTrust({ ca, trustedRootFile }: EnrollRequest, { update }: UpdaterSettings): Promise<PlannedFile[]> {
   const files = ca === undefined ? [] : [{ path: LAYOUT.ca, content: ca, mode: 0o644 }];
   const path = update.trustedRootFile;
@@ -215,7 +215,7 @@ async function planCredential(
   return { ...(await obtainCredential({ ...probe, settings, current: former, shared: request.sharedToken })), former };
 }
 
-/** The copy is readable by every account. */
+/** A private key is refused because the installed copy of the CA file is world-readable. */
 function hasOnlyCertificates(pem: string): boolean {
   try {
     return new X509Certificate(pem).raw.length > 0 && !pem.includes("PRIVATE KEY-----");

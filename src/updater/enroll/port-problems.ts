@@ -10,7 +10,7 @@ import { isCollectorOf } from "../host/processes.ts";
 import { SUPERVISOR } from "./system.ts";
 import type { Unit } from "./units.ts";
 
-/** `argv`: the arguments of this run. */
+/** `argv` is this run's command line, from which the suggested command is built. */
 export async function portProblems(
   settings: UpdaterSettings,
   replaced: readonly Unit[],

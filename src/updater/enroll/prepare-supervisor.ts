@@ -16,7 +16,10 @@ import { readUnit } from "./units.ts";
 export const layoutOf = ({ installDir, binary, update }: UpdaterSettings): Layout =>
   new Layout({ installDir, binary, activation: update.activation }, systemFiles);
 
-/** Leaves a supervisor alone that runs a collector other than the updater's. Throws `CannotStart` with the cause. */
+/**
+ * Adapts the supervisor's configuration to its version, unless it runs a collector that the updater does not manage.
+ * Throws `CannotStart` with the cause.
+ */
 export async function prepareSupervisor(
   settings: UpdaterSettings,
   say: (line: string) => void,

@@ -13,7 +13,7 @@ export type Probe = {
 const HANDSHAKE_MS = 15_000;
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE/;
 
-/** What is wrong; undefined when the server accepts the connection. */
+/** Returns the problem, or undefined if the server accepts the connection. */
 export async function probeServer({ endpoint, token, tls, env }: Probe): Promise<string | undefined> {
   const headers = { authorization: `Bearer ${token}` };
   const agent = createProxyAgent(new URL(endpoint), env);

@@ -21,7 +21,7 @@ import { SUPERVISOR } from "./system.ts";
 import { readUnit, systemctl, type Unit } from "./units.ts";
 
 export const recordPath = ({ stateDir }: UpdaterSettings): string => join(stateDir, "retired-units.json");
-/** It sorts last, so that no other drop-in resets its condition. */
+/** The drop-in's name sorts last, so that no other drop-in resets its condition. */
 const guardPath = (name: string): string => `${dropInFolder(name)}/zz-myriarch-adopted.conf`;
 /** Upstream's package restarts its service at each upgrade if this file exists, and the upgrade fails on a masked unit. */
 const packageConfig = (name: string): string => `/etc/${name.replace(/\.service$/, "")}/config.yaml`;
@@ -62,7 +62,7 @@ export async function readRecord(settings: UpdaterSettings): Promise<RetiredUnit
   }
 }
 
-/** Before any unit changes, so that `unenroll` can follow a run that was killed. */
+/** Call before changing any unit, so that `unenroll` can clean up after a killed run. */
 export const writeRecord = (
   settings: UpdaterSettings,
   record: readonly RetiredUnit[],
@@ -78,7 +78,7 @@ export async function retire({ name, how }: RetiredUnit, settings: UpdaterSettin
     return `Stopped ${name}. ${guardPath(name)} keeps it from starting.`;
   }
   await systemctl("disable", name);
-  // No package enables a unit file in /etc again.
+  // A unit file in /etc needs no mask, because no package upgrade enables it again.
   if (how === "disabled") return `Disabled ${name}.`;
   await systemctl("mask", name);
   const config = packageConfig(name);

@@ -23,13 +23,13 @@ export type System = {
   /** Why this host cannot be enrolled. */
   problems: string[];
   supervisor: Service;
-  /** Undefined if `problems` says why there is none. */
+  /** Undefined if the supervisor's service is unusable; `problems` then has the reason. */
   supervisorCommand: readonly string[] | undefined;
   updater: Service;
   /** The proxy variables that the updater will have. */
   env: Environment;
   files: PlannedFile[];
-  /** `account` replaces the supervisor's own. */
+  /** If `account` is given, it owns the supervisor's storage folder instead of the supervisor's account. */
   makeFolders: (changes: Changes, account: { uid: number; gid: number } | undefined) => Promise<void>;
   /** Makes the service manager read changed files. */
   reload: () => Promise<unknown>;

@@ -41,9 +41,9 @@ type Run = UnenrollRequest & { record: RetiredUnit[]; ours: Unit[]; changes: Cha
 
 /** A collector with a bad configuration or a port in use exits within this time. */
 const STAYS_UP_MS = 3_000;
-/** The supervisor would run these again after another adoption. */
+/** Configurations that the supervisor has saved. If they stayed, it would run them after another adoption. */
 const RECEIVED_FILES = [SAVED_CONFIG_FILE, "last_working_remote_config.dat", "last_recv_own_telemetry_config.dat"];
-/** Files of the updater about versions and configurations that are gone. */
+/** The updater's state files that refer to the removed versions and configurations. */
 const STATE_FILES = ["adopted", "attempt", "backoff", "handover", "journal", "packages", "runtime"];
 
 /** Throws `Refused`, which says in what state the host is left. */
@@ -64,7 +64,7 @@ export async function unenroll(request: UnenrollRequest): Promise<void> {
     throw new Refused([`The host was not handed back: ${(error as Error).message}`, ...outcome].join("\n"));
   }
   await removeCollector(settings);
-  // By UID, because the host's name also matches a watched collector on it. A host without one has never connected.
+  // Use the UID: the host name also matches a watched collector there. A host without a UID has never connected.
   const [uid] = await readInstanceUids(settings);
   const isDeleted = await dropCredential(run, uid);
   say("This host is no longer managed.");
@@ -82,12 +82,12 @@ const describe = ({ settings, record, ours }: Run): string[] => [
 
 async function switchServices(run: Run): Promise<void> {
   const { settings, record, ours, changes, signal, say } = run;
-  // Registered first, so that they run last, when the original services have freed their ports.
+  // These undos are registered first, so that they run last, when the original services have freed their ports.
   for (const unit of ours.filter((it) => it.isActive)) changes.onUndo(serviceOf(unit).start);
   if (record.length > 0) await writeRecord(settings, record, changes);
   // After a run that was killed, there may be no managed collector to return to.
   const isManaged = existsSync(layoutOf(settings).stable) && ours.some((it) => it.isActive || it.isEnabled);
-  // Before ours are disabled, so that a reboot in between leaves the host with a collector.
+  // Release the original services before disabling ours, so that a reboot in between still starts a collector.
   for (const entry of record) {
     if (isManaged) changes.onUndo(async () => await retireAgain(entry, settings));
     for (const line of await release(entry)) say(line);

@@ -7,7 +7,7 @@ import { runProgram } from "../host/run-program.ts";
 import { Refused } from "./refused.ts";
 
 export type Unit = {
-  /** Its own name, also if it was asked for by an alias. */
+  /** The unit's canonical name, even if it was looked up by an alias. */
   name: string;
   /** `loaded`, `not-found`, `masked`, or an error state. */
   loadState: string;
@@ -16,7 +16,7 @@ export type Unit = {
   mainPid: number | undefined;
   /** ExecStart, with its variables expanded. */
   command: string[];
-  /** Undefined if a file that it requires cannot be read. */
+  /** Undefined if a required environment file cannot be read. */
   environment: Readonly<Record<string, string>> | undefined;
   /** The text of its environment files, in order. */
   environmentText: string;

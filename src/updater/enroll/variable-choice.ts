@@ -5,7 +5,7 @@ import { CannotStart } from "../disk/host-folder.ts";
 
 export type VariableOptions = { env?: string[]; unsetEnv?: string[] };
 
-/** The second one holds the command line in upstream's unit. */
+/** Upstream's unit takes the supervisor's arguments from `OPAMP_OPTIONS`. */
 const RESERVED = [TOKEN_VARIABLE, "OPAMP_OPTIONS"];
 
 /** `files` are the contents of the `--env-file` files, which `--env` overrides. Throws `CannotStart`. */

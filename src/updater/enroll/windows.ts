@@ -32,7 +32,7 @@ export const inspectWindows: InspectSystem = async (settings, program) => {
   const config = await readServiceConfig(SUPERVISOR, runPlainly);
   const updater = await updaterTask(settings, program);
   const problems = await setupProblems(settings, program, config);
-  // Ending a task kills it, where systemd would wait.
+  // Ending the task kills the updater at once, whereas systemd would wait for the update.
   if (updater.isActive && existsSync(join(settings.stateDir, JOURNAL_FILE)))
     problems.push("The updater is switching the collector's version. Try again when it has finished.");
   return {

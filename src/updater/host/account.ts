@@ -9,18 +9,21 @@ import type { ServiceAccount } from "./service.ts";
 const SETPRIV = ["/usr/bin/setpriv", "/bin/setpriv"];
 const READ_TIMEOUT_MS = 10_000;
 
-/** Whether a program that we start can have the account's identity. */
+/** Whether the updater can start a program as this account. */
 export function canActAs({ uid, gid }: ServiceAccount): boolean {
   const own = process.getuid?.();
   return uid !== undefined && (uid === own || (own === 0 && gid !== undefined));
 }
 
-/** The ids to give a file so that the supervisor owns it; undefined where our own will do. */
+/** The owner to give a file for the supervisor. Undefined if no change of owner is needed or possible. */
 export function ownerOf({ uid, gid }: ServiceAccount): { uid: number; gid: number } | undefined {
   return process.getuid?.() === 0 && uid !== undefined && uid !== 0 && gid !== undefined ? { uid, gid } : undefined;
 }
 
-/** Node drops supplementary groups and capabilities when it changes user, so util-linux's `setpriv` does it if need be. */
+/**
+ * Node drops supplementary groups and capabilities when it changes user, so an account that has any is switched to with
+ * `setpriv`.
+ */
 export function asAccount(account: ServiceAccount, run: ProgramRun): ProgramRun {
   const { environment, workingDirectory, groups = [], capabilities = [] } = account;
   const cwd = workingDirectory !== undefined && existsSync(workingDirectory) ? workingDirectory : undefined;

@@ -14,7 +14,7 @@ import { readSupervisorBuild } from "./supervisor-version.ts";
 
 type Child = { command: readonly string[]; installDir: string };
 
-/** Not in the state folder, which is closed to the supervisor's account. */
+/** The copy is not in the state folder, because the supervisor's account cannot read that. */
 const copyPath = (installDir: string): string => join(installDir, "supervisor.yaml");
 
 /** The supervisor takes the last `--config` flag. */
@@ -23,7 +23,7 @@ export const commandWithCopy = ({ command, installDir }: Child): readonly string
   `--config=${copyPath(installDir)}`,
 ];
 
-/** Falls back to the command as configured: the supervisor then reports what is wrong. */
+/** Returns the configured command if the configuration cannot be adapted. The supervisor then reports the problem. */
 export async function adaptedCommand(
   child: Child & Pick<ServiceAccount, "uid" | "gid"> & { log: Log; edit?: ((config: string) => string) | undefined },
 ): Promise<readonly string[]> {
@@ -37,7 +37,7 @@ export async function adaptedCommand(
     const adapted = build === undefined ? edited : adaptSupervisorConfig(edited, build);
     if (adapted === text) return command;
     const path = copyPath(installDir);
-    // A rollback must be able to start the supervisor on a full disk.
+    // Write only if changed, so that a rollback can start the supervisor on a full disk.
     if ((await readFile(path, "utf8").catch(() => undefined)) !== adapted)
       await systemFiles.writeDurably(path, adapted, 0o600, ownerOf({ uid, gid, environment: undefined }));
     return commandWithCopy(child);

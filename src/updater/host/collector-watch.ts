@@ -1,4 +1,7 @@
-/** Samples the collector's process. While it lives, a sample costs two signals 0 and a `stat`, not a scan of all processes. */
+/**
+ * Samples the collector's process. While it runs, a sample needs only two `kill(pid, 0)` and a `stat`, not a process
+ * scan.
+ */
 import { statSync } from "node:fs";
 import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/updater/collector-runs.ts";
 import type { Clock } from "../clock.ts";
@@ -8,7 +11,7 @@ import type { Log } from "./service.ts";
 
 export type CollectorState = {
   runs: CollectorRuns;
-  /** Whether any process runs the collector's binary, including the short ones with which the supervisor starts. */
+  /** Whether any process runs the collector's binary, including the supervisor's short bootstrap runs. */
   present: boolean;
 };
 /** Takes a sample now. */

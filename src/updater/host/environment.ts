@@ -1,7 +1,7 @@
-/** Environment files as systemd reads them, as far as hosts use them: NAME=VALUE lines, comments, plain quotes. */
+/** Parses a subset of systemd's environment file format: NAME=VALUE lines, comments and plain quotes. */
 import { readText } from "../../files/read.ts";
 
-/** Throws when the file cannot be read. Values never go to a log. */
+/** Throws when the file cannot be read. The values must never be logged. */
 export async function readEnvironmentFile(path: string): Promise<Record<string, string>> {
   return parseEnvironment(await readText(path));
 }

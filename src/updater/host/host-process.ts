@@ -2,5 +2,5 @@
 
 export type HostProcess = { pid: number; parent: number; started: string; args: string[]; executable: string };
 
-/** `on`: every address of the machine, the loopback one, or another. */
+/** `on` is the address that the process listens on: all addresses, loopback, or another one. */
 export type PortHolder = { port: number; on: "any" | "loopback" | "other"; process: HostProcess };

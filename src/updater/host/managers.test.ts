@@ -54,8 +54,8 @@ describe("a systemd service", () => {
     expect(lines).toEqual(["show opampsupervisor -p MainPID", "reset-failed opampsupervisor", "start opampsupervisor"]);
   });
 
-  it("whose new version hit the start limit starts the old one all the same", async () => {
-    let starts = 5; // as many as systemd allows in ten seconds, all used up by a version that ended at once
+  it("can start the old version after the new one hit the start limit", async () => {
+    let starts = 5; // systemd's limit per ten seconds, used up by a version that crashed at once
     const { manager } = systemd((line) => {
       if (line.includes(" reset-failed ")) starts = 0;
       return line.includes(" start ") && ++starts > 5 ? { code: 1, output: "start-limit-hit" } : {};
@@ -64,13 +64,15 @@ describe("a systemd service", () => {
     expect(starts).toBe(1);
   });
 
-  it("is stopped plainly when its unit stops with SIGINT", async () => {
+  it("with KillSignal SIGINT is stopped with systemctl stop alone", async () => {
     const { lines, manager } = systemd(() => ({ output: "KillSignal=2\n" }));
     await manager.stop();
     expect(lines).toEqual(["show opampsupervisor -p KillSignal", "stop opampsupervisor"]);
   });
 
-  /** A unit as upstream packages it: its supervisor ends on SIGINT after a few looks; `whom` is what this systemd knows. */
+  /**
+   * Upstream's unit. Its supervisor exits `looks` polls after SIGINT. `whom` is the option that this systemd supports.
+   */
   function packaged(whom: string, looks = 3) {
     let interrupted = false;
     return systemd((line) => {
@@ -83,7 +85,7 @@ describe("a systemd service", () => {
     });
   }
 
-  it("otherwise gets SIGINT first, and time to stop its collector before the unit is stopped", async () => {
+  it("with another KillSignal gets SIGINT and time to stop its collector before the unit is stopped", async () => {
     const { lines, manager } = packaged("--kill-whom");
     await manager.stop();
     const main = "show opampsupervisor -p MainPID";
@@ -99,7 +101,7 @@ describe("a systemd service", () => {
     ]);
   });
 
-  it("gets SIGINT with the option's older name too, and a hanging supervisor is stopped in time", async () => {
+  it("gets SIGINT through --kill-who on older systemd, and is stopped after the timeout if it hangs", async () => {
     const old = packaged("--kill-who");
     await old.manager.stop();
     expect(old.lines.filter((line) => line.startsWith("kill "))).toEqual([
@@ -112,7 +114,7 @@ describe("a systemd service", () => {
     expect(deaf.lines.length).toBeLessThan(15); // stopTimeoutMs is one second
   });
 
-  it("is started only once no orphan holds its ports, found by the path it runs from", async () => {
+  it("is started only after orphaned collectors of the installation have exited", async () => {
     const orphan: HostProcess = {
       pid: 2 ** 30, // no such process: the signal reaches nobody
       parent: 1,
@@ -130,7 +132,7 @@ describe("a systemd service", () => {
     expect(lines.at(-1)).toBe("start opampsupervisor");
     const running = systemd(
       () => ({ output: "MainPID=77\n" }),
-      async () => [orphan], // the running supervisor's own
+      async () => [orphan], // not an orphan here, because its supervisor runs
     );
     await running.manager.start();
     expect(running.lines).toContain("start opampsupervisor");
@@ -165,7 +167,7 @@ describe("a systemd service", () => {
     ["ActiveState=active\nSubState=running\n", false],
     ["ActiveState=inactive\nSubState=dead\n", false], // somebody stopped it
     ["ActiveState=activating\nSubState=start\n", false],
-  ])("with %j has failed: %s", async (output, failed) => {
+  ])("in the state %j has hasFailed() %s", async (output, failed) => {
     const { lines, manager } = systemd(() => ({ output }));
     expect(await manager.hasFailed()).toBe(failed);
     expect(lines).toEqual(["show opampsupervisor -p ActiveState -p SubState"]);
@@ -180,14 +182,14 @@ describe("a systemd service", () => {
     );
   });
 
-  it("tells whether it is active, and its environment", async () => {
+  it("reports whether it is active, and its environment", async () => {
     expect(await systemd(() => ({ output: "ActiveState=active\n" })).manager.isRunning()).toBe(true);
     expect(await systemd(() => ({ output: "ActiveState=activating\n" })).manager.isRunning()).toBe(false);
     const { manager } = systemd(() => ({ output: "User=\nEnvironment=A=1 B=2\nEnvironmentFiles=\n" }));
     expect(await manager.account()).toMatchObject({ uid: 0, gid: 0, environment: { A: "1", B: "2" } });
   });
 
-  it("has the environment of its unit and of all its files, unless one that must be there cannot be read", async () => {
+  it("has the environment of its unit and of all its files, unless a required file cannot be read", async () => {
     const root = mkdtempSync(join(tmpdir(), "updater-environment-"));
     writeFileSync(join(root, "a"), "TOKEN=t\nB=file\n");
     const shown = (files: string) =>
@@ -239,7 +241,7 @@ describe("a Windows service", () => {
     answer: (line: string) => Partial<ProgramResult>,
     { installDir = "C:\\otelcol", left = () => ({}) }: { installDir?: string; left?: typeof answer } = {},
   ) => {
-    // nothing runs from the installation, unless the test says so
+    // By default, no process runs from the installation.
     const { lines, run } = recorder((line) => ({
       ...(line.startsWith("powershell") ? {} : answer(line)),
       ...(line.startsWith("powershell") && left(line)),
@@ -293,9 +295,9 @@ describe("a Windows service", () => {
     },
   );
 
-  it("is stopped, waited for, and what still runs from the installation is ended [U80]", async () => {
+  it("is stopped and waited for, and leftover processes of the installation are killed [U80]", async () => {
     const states: (keyof typeof STATES)[] = ["STOP_PENDING", "STOP_PENDING", "STOPPED"];
-    let left = `412\r\n${process.pid}\r\nWARNING: 414 of 415\r\n413\r\n`; // we may run from there ourselves
+    let left = `412\r\n${process.pid}\r\nWARNING: 414 of 415\r\n413\r\n`; // the updater may run from there too
     const { lines, manager } = windows(
       (line) => {
         if (line.startsWith("sc.exe query")) return query(states.shift() ?? "STOPPED");
@@ -341,7 +343,7 @@ describe("a Windows service", () => {
     expect(blind.lines.filter((line) => line.startsWith("taskkill"))).toEqual([]);
   });
 
-  it("is started and waited for; one that runs already is started, one that does not come up is an install failure", async () => {
+  it("is started and waited for; already running is no error, and failing to start is an install failure", async () => {
     const states: (keyof typeof STATES)[] = ["START_PENDING", "RUNNING"];
     const slow = windows((line) => (line.startsWith("sc.exe query") ? query(states.shift() ?? "RUNNING") : {}));
     await slow.manager.start();
@@ -368,7 +370,7 @@ describe("a Windows service", () => {
     ["STOPPED", "1077  (0x435)", false], // nobody has started it yet
     ["RUNNING", "0  (0x0)", false],
     ["START_PENDING", "1067  (0x42b)", false],
-  ] as const)("%s with exit code %s has failed: %s", async (state, code, failed) => {
+  ] as const)("in the state %s with exit code %s has hasFailed() %s", async (state, code, failed) => {
     const { lines, manager } = windows(() => query(state, code));
     expect(await manager.hasFailed()).toBe(failed);
     expect(lines).toEqual(["sc.exe query opampsupervisor"]);
@@ -392,42 +394,39 @@ describe("a Windows service", () => {
 
   const locked = (code: string) => Object.assign(new Error(code), { code });
 
-  it.each(["EBUSY", "EPERM", "EACCES"])(
-    "has files that may be locked for a moment (%s): they are tried again",
-    async (code) => {
-      const root = mkdtempSync(join(tmpdir(), "updater-locked-"));
-      const layout = { installDir: root, binary: "otelcol.exe", activation: "copy" } as const;
-      for (const version of ["1.0.0", "2.0.0"]) {
-        mkdirSync(join(root, "versions", version), { recursive: true });
-        writeFileSync(join(root, "versions", version, "otelcol.exe"), version);
-      }
-      let fails = 0;
-      const calls: string[] = [];
-      const fragile: Files = {
-        ...systemFiles,
-        copyDurably: async (from, to, mode) => {
-          calls.push(`${from} > ${to}`.replaceAll(`${root}/`, ""));
-          if (fails-- > 0) throw locked(code);
-          await systemFiles.copyDurably(from, to, mode);
-        },
-      };
-      const host = new Layout(layout, patientFiles(fragile, virtualClock()));
-      await host.activate("1.0.0");
-      fails = 3;
-      await host.activate("2.0.0");
-      // the copy plan: what runs is kept beside, then replaced by the new version
-      expect(calls).toEqual([
-        "versions/1.0.0/otelcol.exe > bin/otelcol.exe",
-        ...Array.from({ length: 4 }, () => "bin/otelcol.exe > bin/otelcol.exe.previous"),
-        "versions/2.0.0/otelcol.exe > bin/otelcol.exe",
-      ]);
-      expect(readFileSync(join(root, "bin", "otelcol.exe"), "utf8")).toBe("2.0.0");
-      expect(readFileSync(join(root, "bin", "otelcol.exe.previous"), "utf8")).toBe("1.0.0");
-      rmSync(root, { recursive: true });
-    },
-  );
+  it.each(["EBUSY", "EPERM", "EACCES"])("has its briefly locked files (%s) retried", async (code) => {
+    const root = mkdtempSync(join(tmpdir(), "updater-locked-"));
+    const layout = { installDir: root, binary: "otelcol.exe", activation: "copy" } as const;
+    for (const version of ["1.0.0", "2.0.0"]) {
+      mkdirSync(join(root, "versions", version), { recursive: true });
+      writeFileSync(join(root, "versions", version, "otelcol.exe"), version);
+    }
+    let fails = 0;
+    const calls: string[] = [];
+    const fragile: Files = {
+      ...systemFiles,
+      copyDurably: async (from, to, mode) => {
+        calls.push(`${from} > ${to}`.replaceAll(`${root}/`, ""));
+        if (fails-- > 0) throw locked(code);
+        await systemFiles.copyDurably(from, to, mode);
+      },
+    };
+    const host = new Layout(layout, patientFiles(fragile, virtualClock()));
+    await host.activate("1.0.0");
+    fails = 3;
+    await host.activate("2.0.0");
+    // The active binary is copied to `.previous`, then replaced by the new version.
+    expect(calls).toEqual([
+      "versions/1.0.0/otelcol.exe > bin/otelcol.exe",
+      ...Array.from({ length: 4 }, () => "bin/otelcol.exe > bin/otelcol.exe.previous"),
+      "versions/2.0.0/otelcol.exe > bin/otelcol.exe",
+    ]);
+    expect(readFileSync(join(root, "bin", "otelcol.exe"), "utf8")).toBe("2.0.0");
+    expect(readFileSync(join(root, "bin", "otelcol.exe.previous"), "utf8")).toBe("1.0.0");
+    rmSync(root, { recursive: true });
+  });
 
-  it("whose files stay locked says so after ten seconds; other errors count at once", async () => {
+  it("fails after ten seconds if a file stays locked, and at once on other errors", async () => {
     const busy = virtualClock();
     const began = busy.monotonicMs();
     const failing = (code: string): Files => ({
@@ -442,7 +441,7 @@ describe("a Windows service", () => {
   });
 });
 
-describe("leftovers", () => {
+describe("leftover processes", () => {
   const one = (pid: number, ...args: string[]): HostProcess => ({ pid, parent: 1, started: "1", args, executable: "" });
 
   it("are found by the path they run from, with or without interpreter, and by nothing else", () => {
@@ -457,7 +456,7 @@ describe("leftovers", () => {
     expect(isCommand(["supervisor", "--config", "a"])(one(1, "supervisor", "--config", "ab"))).toBe(false);
   });
 
-  it("that do not end are named, after SIGINT, SIGTERM and SIGKILL had their time", async () => {
+  it("that survive SIGINT, SIGTERM and SIGKILL are named in the error", async () => {
     const immortal = one(2 ** 30, "supervisor"); // no such process: signals reach nobody
     await expect(endLeftovers({ find: async () => [immortal], isSupervisor: () => true, clock, log })).rejects.toThrow(
       /^install: cannot stop leftover process 1073741824 /,
@@ -470,7 +469,7 @@ describe("leftovers", () => {
 });
 
 describe("a supervisor as a child", () => {
-  it("is started again when it ends by itself, is stopped by SIGINT, and its output goes to the log file", async () => {
+  it("is restarted when it exits, is stopped by SIGINT, and logs to the log file", async () => {
     const root = mkdtempSync(join(tmpdir(), "updater-child-"));
     const script = join(root, "supervisor.sh");
     writeFileSync(
@@ -515,7 +514,9 @@ describe("a supervisor as a child", () => {
     rmSync(root, { recursive: true });
   });
 
-  /** Its first two starts end at once, before the manager can watch them. Resolves during the second. */
+  /**
+   * Runs a supervisor whose first two starts exit before the manager can watch them. Resolves during the second start.
+   */
   async function duringSecondFailedStart() {
     const root = mkdtempSync(join(tmpdir(), "updater-child-"));
     const script = join(root, "supervisor.sh");

@@ -82,7 +82,7 @@ service: {pipelines: {traces: {receivers: [otlp]}}}`;
     ["127.0.0.1:4317", "other", false],
     ["10.0.0.1:4317", "loopback", false],
     ["10.0.0.1:4317", "any", true],
-    ["10.0.0.1:4317", "other", false], // which of the others is not known
+    ["10.0.0.1:4317", "other", false], // the listener's exact address is unknown
     ["localhost:4318", "any", false],
   ] as const)("%s conflicts with a listener on %s: %s", (address, where, meets) => {
     expect(judge([on(4317, stranger, where)], OTLP.replace("ADDRESS", address)) !== undefined).toBe(meets);

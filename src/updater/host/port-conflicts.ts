@@ -6,13 +6,16 @@ import type { HostProcess, PortHolder } from "./host-process.ts";
 export type PortFacts = {
   holders: readonly PortHolder[];
   processes: readonly HostProcess[];
-  /** What the collector will open by its configuration. */
+  /** The ports that the collector's configuration opens. */
   wanted: readonly ListeningPort[];
   supervisorPid: number | undefined;
   isOurs: (it: HostProcess) => boolean;
 };
 
-/** Whether a collector's command line configures its metrics. The supervisor passes that to its first start too. */
+/**
+ * Whether a collector's command line configures its metrics. The supervisor passes those arguments to its first start
+ * too.
+ */
 const placesMetrics = ({ args }: HostProcess): boolean =>
   args.some((word) => /^(?:--set=)?service\.telemetry\.metrics(?:\.|=)/.test(word));
 

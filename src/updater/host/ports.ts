@@ -35,7 +35,7 @@ function readListeners(isAsked: (listener: Listener) => boolean): Map<string, Li
 /** Error codes for a missing or inaccessible process. */
 const NOT_OURS = ["ENOENT", "ESRCH", "EACCES", "EPERM"];
 
-/** Empty where the machine has no such protocol. */
+/** Empty if the table does not exist, as on a machine without IPv6. */
 const readTable = (path: string): string => visible(() => readFileSync(path, "utf8"), "");
 
 type Listener = Pick<PortHolder, "port" | "on">;
@@ -61,7 +61,7 @@ function visible<T>(look: () => T, otherwise: T): T {
 
 const LISTEN = "0A";
 
-/** Sockets of a table in `/proc/net` that listen. Exported for its test. */
+/** The listening sockets in a table of `/proc/net`. Exported for its test. */
 export function listenersOf(table: string): (Listener & { inode: string })[] {
   return table.split("\n").flatMap((line) => {
     const [, local = "", , state, , , , , , inode = ""] = line.trim().split(/\s+/);
@@ -70,7 +70,7 @@ export function listenersOf(table: string): (Listener & { inode: string })[] {
   });
 }
 
-/** 127.0.0.1 as it stands in memory on a little-endian machine, plain or mapped; zeros are every address. */
+/** Classifies a little-endian hex address. All zeros is any address; 127.x.x.x, plain or IPv4-mapped, is loopback. */
 function reachOf(address: string): PortHolder["on"] {
   if (/^0+$/.test(address)) return "any";
   return /^(?:0{16}FFFF0000)?[0-9A-F]{6}7F$/.test(address) ? "loopback" : "other";

@@ -33,16 +33,16 @@ export type ProcessManagerOptions = {
   command: readonly string[];
   installDir: string;
   binary: string;
-  /** Supervisor's output. A file, not a pipe: a pipe would end with us and the supervisor with it. */
+  /** Receives the supervisor's output. A pipe would close when the updater dies, and that would kill the supervisor. */
   logFile: string;
   user?: string | undefined;
   environmentFile?: string | undefined;
   stopTimeoutMs: number;
   clock: Clock;
   log: Log;
-  /** Starts and signals go through it; directly by default. */
+  /** Runs process starts and signals, so that tests can inject faults. */
   perform?: Perform;
-  /** In a container: gets the supervisor with its output piped; otherwise the output goes to the log file alone. */
+  /** Set in a container, to read the supervisor's piped output. Otherwise the output goes only to the log file. */
   follow?: FollowOutput | undefined;
   imageDir?: string | undefined;
   runDir?: string | undefined;
@@ -70,7 +70,7 @@ class ProcessManager implements ServiceManager {
   private restart: AbortController | undefined;
   private backoffMs = FIRST_RESTART_MS;
   private turn: Promise<void> = Promise.resolve();
-  /** Size of the log when a start was last asked for; undefined before that. */
+  /** The size of the log at the last requested start. Undefined before the first one. */
   private logBytesAtStart: number | undefined;
 
   constructor(options: ProcessManagerOptions) {
@@ -168,7 +168,7 @@ class ProcessManager implements ServiceManager {
     });
   }
 
-  /** Starts and stops never overlap, a restart that is on its way included. */
+  /** Serializes starts and stops, including automatic restarts. */
   private async inTurn(work: () => Promise<void>): Promise<void> {
     const before = this.turn;
     const mine = before.then(work);
@@ -322,7 +322,7 @@ async function readEnd(path: string, from: number): Promise<string> {
   }
 }
 
-/** Appends; a log that has grown is moved aside once, so that it never fills the disk. */
+/** Opens the log for appending. Rotates it first if it exceeds `MAX_LOG_BYTES`, keeping one old file. */
 async function openLog(path: string) {
   const found = await stat(path).catch(() => undefined);
   if (found !== undefined && found.size > MAX_LOG_BYTES) await rename(path, `${path}.1`);

@@ -15,10 +15,10 @@ import type { Log } from "./service.ts";
 import { listWindowsProcesses } from "./windows-processes.ts";
 import type { HostProcess } from "./host-process.ts";
 
-/** Every process of a large host, with its command line. */
+/** Enough output for every process of a large host, with its command line. */
 const KEEP = { stream: "stdout", maxBytes: 8 * 1024 ** 2 } as const;
 
-/** A program of the system that lists something. */
+/** Runs a system tool and keeps up to 8 MiB of its standard output. */
 export const runPlainly: RunCommand = async (file, args, timeoutMs) =>
   await runProgram({ file, args, timeoutMs, keep: KEEP }, systemClock);
 
@@ -36,7 +36,7 @@ const KERNEL_THREAD = 0x20_0000;
 function inspect(pid: number): HostProcess | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // Field 2 is the name in parentheses and may hold anything. Then come state, parent, …, flags (9) and start time (22).
+    // Field 2, the name in parentheses, may contain anything. Then come state, parent, flags (9) and start time (22).
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     if (fields[0] === "Z" || fields[0] === "X" || fields[19] === undefined) return undefined;
     if ((Number(fields[6]) & KERNEL_THREAD) !== 0) return undefined;
@@ -114,13 +114,13 @@ const programsOf = ({ args, executable }: HostProcess, path: Pick<typeof platfor
   ...args.slice(0, INTERPRETER.test(path.basename(args[0] ?? "")) ? 2 : 1),
 ];
 
-/** Whether a process was started by this very command line, with or without an interpreter in front. */
+/** Whether a process was started by exactly this command line, with or without an interpreter in front. */
 export function isCommand(command: readonly string[]): (it: HostProcess) => boolean {
   return ({ args }) =>
     args.length >= command.length && command.every((word, at) => args[args.length - command.length + at] === word);
 }
 
-/** `root` and everything below it. */
+/** The process `root` and all its descendants. */
 export function treeOf(all: readonly HostProcess[], root: number): HostProcess[] {
   const found = all.filter(({ pid }) => pid === root);
   for (const one of found)
@@ -138,15 +138,15 @@ const LOOK_EVERY_MS = 50;
 export type Leftovers = {
   /** Lists the remaining processes. */
   find: () => Promise<HostProcess[]>;
-  /** Supervisors end cleanly on SIGINT only, and take their collector with them. */
+  /** Supervisors get SIGINT first, the only signal on which they also stop their collector. */
   isSupervisor: (it: HostProcess) => boolean;
   clock: Clock;
   log: Log;
-  /** Each signal goes through it; directly by default. */
+  /** Sends each signal, so that tests can inject faults. */
   perform?: Perform | undefined;
 };
 
-/** Ends what `find` finds, gently first. Throws (class `install`) naming a process that does not end. */
+/** Stops the processes from `find`, escalating from SIGINT to SIGKILL. Throws (class `install`) if one survives. */
 export async function endLeftovers({
   find,
   isSupervisor,

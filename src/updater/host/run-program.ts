@@ -10,17 +10,17 @@ export type ProgramRun = {
   cwd?: string | undefined;
   uid?: number | undefined;
   gid?: number | undefined;
-  /** What is kept of its output; default: both streams, 64 KiB. */
+  /** How much output to keep. The default is 64 KiB of both streams. */
   keep?: { stream: "stdout" | "both"; maxBytes: number } | undefined;
 };
 export type ProgramResult = {
-  /** Null when a signal ended it, or the time was over. */
+  /** Null if the program was killed by a signal or timed out. */
   code: number | null;
   timedOut: boolean;
-  /** The beginning of its output, as much as was to be kept. */
+  /** The beginning of the output, up to `keep.maxBytes`. */
   output: string;
 };
-/** Starts one certain program; `what` names the call in errors. */
+/** Runs a fixed binary; `what` names the call in errors. */
 export type RunBinary = (what: string, run: Omit<ProgramRun, "file">) => Promise<ProgramResult>;
 
 const KEEP = { stream: "both", maxBytes: 64 * 1024 } as const;
@@ -65,7 +65,7 @@ async function runOnce({ file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP 
     const endGroup = () => {
       if (child.pid === undefined) return;
       try {
-        // Windows reuses ids at once, and `child.kill` cannot hit another process.
+        // Windows reuses PIDs quickly. Unlike a kill by PID, `child.kill` cannot hit another process.
         if (process.platform === "win32") child.kill("SIGKILL");
         else process.kill(-child.pid, "SIGKILL");
       } catch (error) {

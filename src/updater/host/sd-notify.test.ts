@@ -21,7 +21,7 @@ describe.skipIf(absent !== undefined)("notifications to a real socket", () => {
   beforeEach(async () => void (socket = await openNotifySocket()));
   afterEach(() => socket.close());
 
-  it("ready, alive and stopping arrive, in our name when we are root, and no child inherits the socket", async () => {
+  it("arrive as READY, WATCHDOG and STOPPING, with the updater's PID if root, and the variables are unset", async () => {
     const env = { ...process.env, NOTIFY_SOCKET: socket.path, WATCHDOG_USEC: "90000000" };
     const notifier = takeNotifier(env, runProgram, systemClock, log);
     expect(env).not.toHaveProperty("NOTIFY_SOCKET");
@@ -78,7 +78,7 @@ describe("the watchdog", () => {
     expect(said).toHaveLength(1);
   });
 
-  it("does not exist without a socket, nor for another process", async () => {
+  it("is off without a socket or a period, and when WATCHDOG_PID names another process", async () => {
     const run: typeof runProgram = async () => {
       throw new Error("nobody is to be told");
     };
@@ -90,7 +90,7 @@ describe("the watchdog", () => {
     expect(said).toEqual([]);
   });
 
-  it("cannot be fed without the program: that is a warning that names it", async () => {
+  it("logs a warning that names systemd-notify if that program is missing", async () => {
     const run: typeof runProgram = async () => {
       throw new Error("ENOENT");
     };

@@ -7,7 +7,7 @@ import type { Log } from "./service.ts";
 import type { runProgram } from "./run-program.ts";
 
 export type Notifier = {
-  /** The host is repaired and the connection begins. */
+  /** Call after the startup repair, when the updater begins to connect. */
   ready: () => Promise<void>;
   alive: () => Promise<void>;
   /** Suspends systemd's watchdog. `TimeoutStopSec` applies instead. */
@@ -17,7 +17,7 @@ export type Notifier = {
 };
 
 const LONGEST_MESSAGE_MS = 10_000;
-/** Two messages may get lost or be late before systemd takes us for hanging. */
+/** Several feeds per period, so that a lost or late message does not make systemd consider the updater hung. */
 const FEEDS_PER_PERIOD = 3;
 
 /**

@@ -5,7 +5,7 @@ export type ServiceAccount = {
   gid: number | undefined;
   /** Undefined when it cannot be determined. */
   environment: Record<string, string> | undefined;
-  /** Supplementary groups. This and the following are absent where the service manager sets none. */
+  /** Supplementary groups. This and the following fields are absent if the service manager does not set them. */
   groups?: readonly number[];
   /** Ambient capabilities, without `cap_`. */
   capabilities?: readonly string[];
@@ -22,11 +22,11 @@ export type ServiceManager = {
   hasFailed: () => Promise<boolean>;
   /** Resets the restart limit and starts the service. Does not wait for health. */
   start: () => Promise<void>;
-  /** Afterwards supervisor and collector are gone, leftovers ended by pid. Throws (class `install`) when one stays. */
+  /** Stops the supervisor and the collector, and kills leftover processes. Throws (class `install`) if one survives. */
   stop: () => Promise<void>;
   /** A restart that the system completes even if the updater is killed. */
   restartAtomically?: () => Promise<void>;
-  /** Only for a child supervisor. One that an update has stopped stays stopped. */
+  /** Exists only for a child supervisor. A supervisor that an update has stopped stays stopped. */
   restartIfRunning?: () => Promise<void>;
   account: () => Promise<ServiceAccount>;
   /**
@@ -34,7 +34,7 @@ export type ServiceManager = {
    * Undefined where the output is not available.
    */
   saidSinceStart: () => Promise<string | undefined>;
-  /** Undefined while none runs, or where the system does not tell. */
+  /** Undefined if no supervisor is running, or the system does not report its PID. */
   supervisorPid: () => Promise<number | undefined>;
   /** Called when the updater exits. A child supervisor is stopped; a system service keeps running. */
   close: () => Promise<void>;

@@ -12,7 +12,7 @@ export class SystemShutdown extends Error {
   }
 }
 
-/** `error` is what went wrong, if anything did: a shutdown that was seen once is not asked about again. */
+/** Rethrows `error` without probing again if it is already a `SystemShutdown`. */
 export async function throwIfShuttingDown({ isShuttingDown }: ShutdownProbe, error?: unknown): Promise<void> {
   if (error instanceof SystemShutdown) throw error;
   if ((await isShuttingDown?.()) === true) throw new SystemShutdown();

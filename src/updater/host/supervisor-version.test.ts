@@ -31,7 +31,7 @@ it("finds a version that crosses the border between two reads", async () => {
     expect(await readSupervisorVersion(await binary(info("v0.149.0"), 256 * 1024 - before))).toBe("0.149.0");
 });
 
-it("tells whether the crash log snippet is supported", async () => {
+it("detects whether the crash log snippet is supported", async () => {
   const tag = 'mapstructure:"collector_crash_log_snippet_kib"';
   expect(await readSupervisorBuild(await binary(tag + info("v0.164.1")))).toMatchObject({ hasCrashLogSnippet: true });
   expect(await readSupervisorBuild(await binary(info("v0.149.0")))).toMatchObject({ hasCrashLogSnippet: false });

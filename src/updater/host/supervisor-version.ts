@@ -24,12 +24,12 @@ export async function readSupervisorBuild(binaryPath: string): Promise<Superviso
   if (basename(binaryPath, ".exe") === "node") return undefined;
   const found = await scan(binaryPath).catch(() => undefined);
   if (found === undefined || (found.program === undefined && found.module === undefined)) return undefined;
-  // A build from a checkout has "(devel)" or a pseudo-version as its own. Collector core is released in step with it.
+  // A build from a checkout has the version "(devel)" or a pseudo-version. Use collector core's, which matches.
   const version = releaseIn(found.module) ?? /^\d+\.\d+\.\d+/.exec(found.core ?? "")?.[0];
   return version === undefined ? undefined : { version, hasCrashLogSnippet: found.snippet !== undefined };
 }
 
-/** Without `v`. Undefined when the file cannot be read or is not an upstream supervisor. */
+/** The version without `v`. Undefined when the file cannot be read or is not an upstream supervisor. */
 export async function readSupervisorVersion(binaryPath: string): Promise<string | undefined> {
   return (await readSupervisorBuild(binaryPath))?.version;
 }
@@ -45,7 +45,7 @@ async function scan(path: string): Promise<Found> {
   }
 }
 
-/** The text that follows each mark. Reads in chunks, because the updater's memory is the host's. */
+/** The text that follows each mark. Reads in chunks, to keep the updater's memory use low. */
 async function findMarks(file: FileHandle): Promise<Found> {
   const found: Found = {};
   const buffer = Buffer.alloc(CHUNK_BYTES + OVERLAP_BYTES);

@@ -48,7 +48,7 @@ class Systemctl {
     throw new StepError("install", `systemctl ${verb} ${service} ${how}; see journalctl -u ${service}`);
   }
 
-  /** Properties by name; one with several values has a line for each. */
+  /** The service's properties by name. Multiple values of one property are joined with newlines. */
   async show(...names: string[]): Promise<Map<string, string>> {
     const { output } = await this.call(["show", this.options.service, ...names.flatMap((name) => ["-p", name])]);
     return parseUnitProperties(output);
@@ -59,13 +59,13 @@ class Systemctl {
     return pid > 0 ? pid : undefined;
   }
 
-  /** SIGINT to the supervisor alone; then waits until it has ended, as long as a stop may take. */
+  /** Sends SIGINT to the supervisor's main process, and waits up to `stopTimeoutMs` for it to exit. */
   async interrupt(): Promise<void> {
     const { service, clock, stopTimeoutMs } = this.options;
     const pid = await this.mainPid();
     if (pid === undefined) return;
     const kill = async (whom: string) => await this.call(["kill", `${whom}=main`, "--signal=SIGINT", service]);
-    if ((await kill("--kill-whom")).code !== 0) await kill("--kill-who"); // its name before systemd 252
+    if ((await kill("--kill-whom")).code !== 0) await kill("--kill-who"); // the option's name before systemd 252
     const deadline = clock.monotonicMs() + stopTimeoutMs;
     while ((await this.mainPid()) === pid && clock.monotonicMs() < deadline) await clock.sleep(LOOK_EVERY_MS);
   }
@@ -101,7 +101,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
       return shown.get("ActiveState") === "failed" || shown.get("SubState") === "auto-restart";
     },
     start: async () => {
-      if ((await systemctl.mainPid()) === undefined) await endOrphans(); // they would hold the ports
+      if ((await systemctl.mainPid()) === undefined) await endOrphans(); // orphaned collectors would occupy the ports
       startedAt = clock.nowNanos();
       await systemctl.call(["reset-failed", service]); // a start limit that was hit must not keep the old version down
       await systemctl.must("start");

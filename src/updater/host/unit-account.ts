@@ -47,7 +47,7 @@ export async function unitAccount(shown: Shown): Promise<ServiceAccount> {
   };
 }
 
-/** Empty when the program fails: an unknown group keeps the unit from starting, and systemd says so. */
+/** Returns an empty string if the program fails. systemd itself reports an unknown group when the unit starts. */
 const outputOf = async (file: string, args: readonly string[]): Promise<string> =>
   await promisify(execFile)(file, args).then(
     ({ stdout }) => stdout,
@@ -66,7 +66,7 @@ async function loginVariables(user: string): Promise<Record<string, string>> {
   return { USER: name, LOGNAME: name, HOME: home };
 }
 
-/** As systemd expands a command line: `$NAME` alone becomes several words, `${NAME}` stays one. */
+/** Expands a command line as systemd does: `$NAME` alone becomes several words, `${NAME}` stays one. */
 export function commandOf(execStart: string, environment: Readonly<Record<string, string>>): string[] {
   const [, path, argv] = /\{ path=(.*?) ; argv\[\]=(.*?) ; ignore_errors=/.exec(execStart) ?? [];
   if (path === undefined) return [];
@@ -85,7 +85,7 @@ export const environmentPathsOf = (shown: Shown): { file: string; isOptional: bo
     return (matches.length > 0 ? matches : [file]).map((path) => ({ file: path, isOptional }));
   });
 
-/** As systemd composes it: inline first, then each file. Undefined when a file that must be there cannot be read. */
+/** The unit's environment: `Environment=` first, then each file. Undefined if a required file cannot be read. */
 export async function environmentOf(shown: Shown): Promise<Record<string, string> | undefined> {
   let environment = Object.fromEntries(inlineEnvironment(shown.get("Environment") ?? "").variables);
   for (const { file, isOptional } of environmentPathsOf(shown)) {

@@ -1,6 +1,6 @@
 /** The output of `systemctl show`. */
 
-/** Properties by name. One that is printed several times has a line for each value. */
+/** The properties by name. Multiple values of one property are joined with newlines. */
 export function parseUnitProperties(output: string): Map<string, string> {
   const properties = new Map<string, string>();
   for (const line of output.split("\n")) {

@@ -1,4 +1,4 @@
-/** What PowerShell is asked on a Windows host, and how its answers are read. */
+/** Tests the PowerShell commands for a Windows host, and the parsing of their output. */
 import { win32 } from "node:path";
 import { describe, expect, it } from "vitest";
 import { isCollectorOf } from "./processes.ts";
@@ -48,13 +48,13 @@ describe("processes of a Windows host", () => {
     expect(lines).toEqual(["powershell.exe -NoProfile -NonInteractive -Command"]);
   });
 
-  it("are collectors of the installation whatever the case of their path", async () => {
+  it("are recognized as managed collectors regardless of the case of their path", async () => {
     const { run } = powershell({ [PROCESSES]: { output: SHOWN } });
     const isOurs = isCollectorOf("c:\\otelcol", "otelcol-contrib.exe", win32);
     expect((await listWindowsProcesses(run)).filter(isOurs).map(({ pid }) => pid)).toEqual([812]);
   });
 
-  it("that hold a port are found with it, and where they listen", async () => {
+  it("that listen are found with their port and kind of address", async () => {
     const output = [
       "127.0.0.1\t8888\t900",
       "0.0.0.0\t135\t4",
@@ -76,7 +76,7 @@ describe("processes of a Windows host", () => {
     expect(lines).toHaveLength(2);
   });
 
-  it("that cannot be listed are an error that says so", async () => {
+  it("that cannot be listed cause an install error that names PowerShell", async () => {
     const { run } = powershell({});
     await expect(listWindowsProcesses(run)).rejects.toThrow(/^install: .*PowerShell/);
     await expect(findWindowsHolders(run)).rejects.toThrow(/^install: .*PowerShell/);

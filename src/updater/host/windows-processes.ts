@@ -6,11 +6,11 @@ import type { RunCommand } from "./run-program.ts";
 const QUERY_MS = 60_000;
 const POWERSHELL = ["-NoProfile", "-NonInteractive", "-Command"] as const;
 const TAB = "[char]9";
-/** The idle process has no time of creation; nothing is asked about it. */
+/** Skips the System Idle Process, which has no creation time. */
 const PROCESSES = `Get-CimInstance Win32_Process | Where-Object { $_.CreationDate } | ForEach-Object { $_.ProcessId, $_.ParentProcessId, $_.CreationDate.ToFileTimeUtc(), $_.ExecutablePath, $_.CommandLine -join ${TAB} }`;
 const LISTENERS = `Get-NetTCPConnection -State Listen | ForEach-Object { $_.LocalAddress, $_.LocalPort, $_.OwningProcess -join ${TAB} }`;
 
-/** Throws (class `install`) when they cannot be listed. */
+/** Throws (class `install`) if PowerShell cannot list the processes. */
 export async function listWindowsProcesses(run: RunCommand): Promise<HostProcess[]> {
   return (await rows(run, PROCESSES, "processes")).flatMap(([pid, parent, started, executable = "", command = ""]) => {
     if (!isNumber(pid) || !isNumber(parent) || !isNumber(started)) return [];
@@ -18,7 +18,7 @@ export async function listWindowsProcesses(run: RunCommand): Promise<HostProcess
   });
 }
 
-/** Throws (class `install`) when they cannot be listed. */
+/** Throws (class `install`) if PowerShell cannot list the listeners or their processes. */
 export async function findWindowsHolders(run: RunCommand): Promise<PortHolder[]> {
   const listeners = await rows(run, LISTENERS, "listening ports");
   const byPid = new Map((await listWindowsProcesses(run)).map((it) => [it.pid, it]));
@@ -42,6 +42,6 @@ async function rows(run: RunCommand, script: string, what: string): Promise<stri
 
 const isNumber = (text: string | undefined): boolean => text !== undefined && /^\d+$/.test(text);
 
-/** Words of a command line; quotes hold one together. */
+/** Splits a command line into arguments. Quoted text may contain spaces. */
 export const wordsOf = (command: string): string[] =>
   Array.from(command.matchAll(/(?:"[^"]*"|\S)+/g), ([word]) => word.replaceAll('"', ""));

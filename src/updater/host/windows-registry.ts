@@ -2,14 +2,14 @@
 import type { RunCommand } from "./run-program.ts";
 import { wordsOf } from "./windows-processes.ts";
 
-/** The words of `sc.exe config` for the registry's `Start` values. */
+/** The start types as `sc.exe config` names them, indexed by the registry's `Start` value. */
 const START_TYPES = ["boot", "system", "auto", "demand", "disabled"] as const;
 export type StartType = (typeof START_TYPES)[number];
 export type ServiceConfig = {
   command: string[];
   startType: StartType;
   account: string;
-  /** Added to the system's variables. */
+  /** The service's own variables, which Windows adds to the system's. */
   environment: Record<string, string>;
 };
 

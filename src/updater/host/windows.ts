@@ -19,7 +19,7 @@ export type WindowsOptions = {
 
 const QUERY_MS = 30_000;
 const LOOK_EVERY_MS = 200;
-/** `sc.exe` answers this when the service runs already, or is stopped already. */
+/** Exit codes of `sc.exe`. */
 const ALREADY_RUNNING = 1056;
 const NOT_ACTIVE = 1062;
 const NO_SUCH_SERVICE = 1060;
@@ -44,7 +44,7 @@ export function createWindowsManager({
       await clock.sleep(LOOK_EVERY_MS); // the service control manager offers no wait
     }
   }
-  /** Ids of processes whose program lies below the installation. */
+  /** The PIDs of processes whose executable is under `installDir`. */
   async function leftovers(): Promise<string[]> {
     const folder = installDir.replaceAll("'", "''");
     // not -like: a bracket in the path would be a pattern
@@ -85,15 +85,15 @@ export function createWindowsManager({
       for (const pid of await leftovers()) await run("taskkill.exe", ["/F", "/T", "/PID", pid], QUERY_MS);
       await until("gone", async () => (await leftovers()).length === 0);
     },
-    saidSinceStart: async () => undefined, // its log goes to the event log, which has no words to search for
-    // Without it, the startup repair would take the running collector for an orphan.
+    saidSinceStart: async () => undefined, // the supervisor logs to the event log, which the updater does not read
+    // Without the PID, the startup repair would treat the running collector as an orphan.
     supervisorPid: async () => readQuery(await sc("queryex")).pid,
     account: async () => await accountOf(service, run),
     close: async () => undefined,
   };
 }
 
-/** The updater's task has the system's variables, as the service does. */
+/** `process.env` stands in for the system's variables, which both the updater's task and the service inherit. */
 async function accountOf(service: string, run: RunCommand): Promise<ServiceAccount> {
   const config = await readServiceConfig(service, run);
   const environment = config && { ...(process.env as Record<string, string>), ...config.environment };
@@ -122,8 +122,8 @@ const LOCKED_TRIES = 50;
 const LOCKED_WAIT_MS = 200;
 
 /**
- * Files of a system where an executable stays locked for a moment after its process has gone, or while a scanner reads it:
- * whatever replaces, moves or removes one is tried again for ten seconds before its error counts.
+ * Retries renames, copies and removals for ten seconds. Windows keeps an executable locked briefly after its process
+ * exits, and while a virus scanner reads it.
  */
 export function patientFiles(files: Files, clock: Clock): Files {
   async function patiently<T>(work: () => Promise<T>): Promise<T> {

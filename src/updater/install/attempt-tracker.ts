@@ -21,7 +21,7 @@ export type TrackerDeps = {
   clock: Clock;
   log: Log;
   store: (report: UpdateAttempt) => Promise<void>;
-  /** Called after each change, stored or not. */
+  /** Called after each change, even if storing it failed. */
   changed: (report: UpdateAttempt) => void;
 };
 
@@ -69,7 +69,7 @@ export class AttemptTracker {
     await this.move(stepDone(this.running(), this.versions));
   }
 
-  /** Steps that were not needed: the version is active already. */
+  /** Ends the attempt as succeeded and skips the remaining steps, because the version is already active. */
   async succeedEarly(): Promise<void> {
     this.signal.throwIfAborted();
     await this.move({ kind: "ended", outcome: "succeeded", healthy: true });
@@ -107,7 +107,7 @@ export class AttemptTracker {
   }
 }
 
-/** For the log only: message and code, no stack of foreign libraries. */
+/** Formats an error for the log, with its message and code but no stack trace. */
 function describe(cause: unknown): string | undefined {
   if (!(cause instanceof Error)) return undefined;
   const { code } = cause as NodeJS.ErrnoException;

@@ -50,7 +50,7 @@ export async function composeConfig(
   return stringify(mergeConfigLayers(layers), { defaultStringType: "QUOTE_DOUBLE", lineWidth: 0 });
 }
 
-/** Undefined when the text is not valid YAML. Parser errors quote the text, which may hold secrets. */
+/** Undefined when the text is not valid YAML. The parser's error is dropped, because it may quote secrets. */
 export function parseConfig(text: string): unknown {
   try {
     return parse(text, { logLevel: "error", merge: true, intAsBigInt: true });

@@ -10,7 +10,7 @@ import type { RunBinary } from "../host/run-program.ts";
 const TIMEOUT_MS = 30_000;
 /** The list of a full distribution is some 100 KiB. */
 const MAX_LIST_BYTES = 4 * 1024 ** 2;
-/** The supervisor speaks with its collector through this one. */
+/** The supervisor communicates with its collector through this extension. */
 const SUPERVISOR_NEEDS = ["extensions/opamp"];
 /**
  * The supervisor uses these when it fails to detect the feature gate for empty pipelines, which happens occasionally.
@@ -51,7 +51,7 @@ async function componentsOf(run: RunBinary, log: Log): Promise<Map<string, strin
   return undefined;
 }
 
-/** None before the supervisor has written a configuration. */
+/** The components that the effective configuration uses. Empty until the supervisor has written that file. */
 async function needs(effectiveConfig: string, log: Log): Promise<string[]> {
   const text = (await readForeignFile(effectiveConfig))?.toString("utf8") ?? "";
   try {

@@ -144,13 +144,13 @@ describe("a version that is offered with its configuration", () => {
     ["is rolled back", true, "kept"],
     ["is rolled back", true, "damaged"],
   ])(
-    "never ends as a mix when it %s (%s) and is killed anywhere, with the journal %s",
+    "leaves a matching binary and configuration after a kill anywhere, if it %s (broken: %s) with the journal %s",
     { timeout: 180_000 },
     async (_, broken, journal) => {
       const whole = new Mortal(Infinity);
       await pairedHost().update(configFor(NEW), whole);
       const ends = new Set<string>();
-      // before the journal is written, nothing of the pair has changed
+      // Neither the binary nor the configuration changes before the journal is written.
       for (let at = whole.names.findIndex((name) => name.endsWith("journal.json")), died = true; died; at++) {
         const host = pairedHost();
         host.newIsBroken = broken;

@@ -1,9 +1,9 @@
 /**
- * Replaces the supervisor's saved remote configuration together with the binary, and restores it together with the binary.
+ * Replaces and restores the supervisor's saved remote configuration together with the collector's binary.
  *
- * Forward, the old configuration is backed up and the new one written before the new version is activated. Backward, the old
- * version is activated before the backup is restored. So whenever the process dies, an active new version has its
- * configuration, and an active old version either has its own or a backup that names it.
+ * An update backs up the old configuration and writes the new one before it activates the new version. A rollback
+ * activates the old version before it restores the backup. So after a crash at any point, an active new version has
+ * its configuration, and an active old version has either its own or a backup of it.
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ const STATUS_KEY = "last_remote_config_status";
 const Backup = z.object({
   /** The collector version that the backed-up configuration belongs to; empty before a first install. */
   version: z.string(),
-  /** Base64; null when the supervisor had saved none. */
+  /** The saved remote configuration in base64. Null if the supervisor had none. */
   saved: z.string().nullable(),
   status: z.json(),
   replacedBySha256: z.string(),
@@ -127,7 +127,10 @@ async function readSupervisorState(storageDir: string): Promise<ReturnType<typeo
   return document.errors.length === 0 && isMap(document.contents) ? document : undefined;
 }
 
-/** The supervisor reports the status that it stored, whatever it runs: left alone, it would name the other configuration. */
+/**
+ * The supervisor reports its stored status regardless of what it runs, so the status must change with the
+ * configuration.
+ */
 async function writeStatus(deps: HandoverDeps, status: unknown): Promise<void> {
   const document = await readSupervisorState(deps.storageDir);
   if (document === undefined) return;

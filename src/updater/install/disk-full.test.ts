@@ -38,7 +38,7 @@ afterAll(async () => {
 
 const NEED_SPACE: ReadonlySet<EffectKind> = new Set(["create", "write", "mkdir", "symlink"]);
 
-/** A disk that takes `writes` more writes, half of the one after that, and then none until it is emptied. */
+/** A disk that accepts `writes` writes and half of the next one, and then fails with ENOSPC. */
 class Disk {
   done: string[] = [];
   isFull = false;
@@ -76,7 +76,7 @@ async function attemptOn(host: TestHost, disk: Disk, activation: "symlink" | "co
 
 describe("a disk that fills up at any write", () => {
   it.each([200, 503])(
-    "while the new version answers %s: disk_full, the old or the new version healthy, nothing left, and the next attempt works",
+    "leaves one version and no leftovers, and the next attempt works (the new version's health is %s)",
     { timeout: 180_000 },
     async (answer) => {
       const isHealthy = (version: string) => (version === "0.161.0" ? answer : 200);
@@ -106,7 +106,7 @@ describe("a disk that fills up at any write", () => {
         expect(host.leftovers, where).toEqual([]);
         host.healthOf = () => 200;
         if (host.journalExists) {
-          // both failed: not even the way back was possible, and a start with room mends it
+          // The rollback failed too. The next start with free space repairs the host.
           expect([report.healthy, report.error], where).toEqual([false, expect.stringContaining("rollback_failed: ")]);
           const deps = host.deps(server, authority);
           await recover({ host: deps, state: host.state(), backoff: await host.backoff() });
@@ -122,7 +122,7 @@ describe("a disk that fills up at any write", () => {
 const DISK_FULL: unknown = expect.stringMatching(/^disk_full: /);
 
 describe("a real full disk", () => {
-  it("is disk_full before the service is stopped, and leaves nothing behind", async (context) => {
+  it("fails the attempt with disk_full before the service is stopped, and leaves nothing behind", async (context) => {
     const root = mkdtempSync(join(tmpdir(), "updater-full-"));
     const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", root]).status === 0;
     try {
@@ -136,7 +136,7 @@ describe("a real full disk", () => {
         store: async () => undefined,
         changed: () => undefined,
       });
-      // the spool is on it, and something else has filled it
+      // Fill the file system that contains the spool.
       const filled = spawnSync("sh", ["-c", `cat /dev/zero >"${root}/filler" 2>/dev/null`]);
       expect(filled.status).not.toBe(0);
       const report = await runAttempt(offer, tracker, { ...deps, spoolDir: join(root, "spool") });

@@ -8,12 +8,12 @@ const root = mkdtempSync(join(tmpdir(), "updater-room-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 describe("disk space for an update", () => {
-  const size = { archiveBytes: 100, missingBytes: 60 }; // 40 are there from before a cut
+  const size = { archiveBytes: 100, missingBytes: 60 }; // 40 bytes arrived before an interruption
   const fetch = async (folders: { spool: string; install: string }, free: (folder: string) => number) =>
     await requireDiskSpaceToFetch(size, folders, { freeBytes: async (folder) => free(folder) });
-  const one = { spool: join(root, "spool"), install: join(root, "install") }; // not there yet: their parent counts
+  const one = { spool: join(root, "spool"), install: join(root, "install") }; // absent, so the parent is checked
 
-  it("on one file system is for the rest of the archive and what it unpacks to", async () => {
+  it("on one file system must cover the rest of the archive plus the unpacked collector", async () => {
     await fetch(one, () => 160);
     await expect(fetch(one, () => 159)).rejects.toThrow(/^disk_full: .*downloading.* \S+install .* 160 .* 159 /);
     await expect(fetch(one, () => 59)).rejects.toThrow(/^disk_full: .* \S+spool .* 60 .* 59 /);

@@ -61,7 +61,7 @@ async function get(base: string, over: Partial<Download> = {}, tls?: { ca: Buffe
   });
 }
 
-/** The connection is cut once the host has these bytes: an error that overtakes them would take them away. */
+/** The connection is closed only after the downloader has received `at` bytes. An earlier error could discard them. */
 let cut: { at: number; response: ServerResponse } | undefined;
 const cutWhenTaken = (bytes: number): void => {
   if (cut === undefined || bytes < cut.at) return;
@@ -110,11 +110,11 @@ describe("a download", () => {
 
   it.each<[string, Answer]>([
     [
-      "goes on where it was cut",
+      "resumes where it was interrupted",
       (request, response, count) => (count === 1 ? cutAfter(response, 2_000) : rest(request, response)),
     ],
     [
-      "is cut again and again, a little further each time",
+      "survives repeated interruptions while it makes progress",
       (request, response, count) => {
         if (count === 1) return cutAfter(response, 500);
         if (count > 7) return rest(request, response);
@@ -127,8 +127,8 @@ describe("a download", () => {
         response.write(BODY.subarray(from, from + 500));
       },
     ],
-    ["asks for the rest after each answer that holds only a part of it", inParts(String(BODY.length))],
-    ["asks until the range is refused when such answers name no size", inParts("*")],
+    ["asks for the rest after each partial response", inParts(String(BODY.length))],
+    ["continues until a 416 if partial responses have no total size", inParts("*")],
     [
       "starts over at a server that ignores the range",
       (_, response, count) => (count === 1 ? cutAfter(response, 2_000) : response.end(BODY)),
@@ -149,7 +149,7 @@ describe("a download", () => {
       },
     ],
     [
-      "starts over when the range is refused because the file is another one",
+      "starts over when the range is refused because the file has changed",
       (request, response, count) => {
         if (count === 1) return cutAfter(response, 2_000);
         return request.headers.range === undefined
@@ -158,11 +158,11 @@ describe("a download", () => {
       },
     ],
     [
-      "outlives a server error",
+      "survives a server error",
       (_, response, count) => (count === 1 ? response.writeHead(502).end() : response.end(BODY)),
     ],
     [
-      "takes one 404 for a hiccup",
+      "retries after a single 404",
       (_, response, count) => (count === 1 ? response.writeHead(404).end() : response.end(BODY)),
     ],
   ])("%s [U66]", async (_, answer) => {
@@ -170,7 +170,7 @@ describe("a download", () => {
     expect(await get(base)).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
   });
 
-  it("outlives a stall [U66]", async () => {
+  it("survives a stall [U66]", async () => {
     const { base } = await serve((request, response, count) => {
       if (count > 1) return rest(request, response);
       response.writeHead(200, { "content-length": BODY.length });
@@ -179,7 +179,7 @@ describe("a download", () => {
     expect(await get(base, { idleTimeoutMs: 1_000 })).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
   });
 
-  it("asks for the rest only of the file it began: If-Range carries a strong ETag", async () => {
+  it("resumes with a strong ETag in If-Range, and starts over if the file has changed", async () => {
     const { base, requests } = await serve((_, response, count) =>
       count === 1
         ? cutAfter(response, 2_000, { etag: '"one"' })
@@ -197,11 +197,11 @@ describe("a download", () => {
       /^download: .*UND_ERR_SOCKET/,
       26,
     ],
-    ["a proxy with nobody behind it", (_, response) => response.writeHead(502).end(), /^download: .*502/, 25],
+    ["a proxy that returns 502", (_, response) => response.writeHead(502).end(), /^download: .*502/, 25],
     ["404", (_, response) => response.writeHead(404).end(), /^download: .*404/, 3],
     ["a refused token", (_, response) => response.writeHead(403).end(), /^download: .*403/, 1],
     [
-      "an archive said to be too large",
+      "a Content-Length above the limit",
       (_, response) => response.writeHead(200, { "content-length": 200_000 }).end(),
       /^download: .*\b100000\b/,
       1,
@@ -213,7 +213,7 @@ describe("a download", () => {
       1,
     ],
     [
-      "a server that never lets us through",
+      "a server that always returns 503",
       (_, response) => response.writeHead(503, { "retry-after": "1" }).end(),
       /^download: .*503/,
       13,
@@ -280,7 +280,7 @@ describe("a download", () => {
     let token = "old";
     const { base, requests } = await serve((request, response) => {
       const isFresh = request.headers.authorization === "Bearer fresh";
-      token = "fresh"; // it comes while the server looks at the old one
+      token = "fresh"; // the new token arrives while the request with the old one is in flight
       if (isFresh) response.end(BODY);
       else response.writeHead(code).end();
     });
@@ -301,7 +301,7 @@ describe("a download", () => {
 });
 
 describe("redirects", () => {
-  it("are followed below the prefixes; the token stays with its origin [H14]", async () => {
+  it("are followed within the allowed prefixes, and the token is sent only to its own origin [H14]", async () => {
     const other = await serve((_, response) => response.end(BODY));
     const { base, requests } = await serve((request, response) =>
       response.writeHead(302, { location: request.url === PATH ? `${PATH}2` : `${other.base}${PATH}` }).end(),
@@ -315,8 +315,8 @@ describe("redirects", () => {
   it.each([
     ["to a host off the list", (other: string) => `${other}${PATH}`],
     ["to another path", () => "/secret"],
-    ["that climbs", () => "/api/v1/artifacts/../secret"],
-  ])("%s are refused, and nobody else is asked [U107]", async (_, location) => {
+    ["out of the prefix through a parent segment", () => "/api/v1/artifacts/../secret"],
+  ])("%s are refused without another request [U107]", async (_, location) => {
     const other = await serve((_request, response) => response.end(BODY));
     const { base, requests } = await serve((_request, response) =>
       response.writeHead(302, { location: location(other.base) }).end(),

@@ -25,7 +25,7 @@ export type Download = {
   maxBytes: number;
   idleTimeoutMs: number;
   signal: AbortSignal;
-  /** Throws when the disk has no room; asked once the size is known, before the first byte. */
+  /** Throws if the disk has no room. Called once the size is known, before the body is read. */
   requireRoom?: (size: { archiveBytes: number; missingBytes: number }) => Promise<void>;
   onProgress?: (bytes: number, ofBytes: number | undefined) => void;
 };
@@ -35,8 +35,8 @@ export type Downloader = (download: Download) => Promise<Spooled>;
 /** The limit of consecutive tries without progress. */
 const MAX_FRUITLESS = 4;
 /**
- * The same limit while the server is unreachable: at least five minutes, to outlast a restart or a database
- * failover.
+ * The limit of tries while the server is unreachable. They take at least five minutes, to outlast a restart or a
+ * database failover.
  */
 const MAX_AWAY = 24;
 const UNREACHABLE: ReadonlySet<string> = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN"]);
@@ -87,7 +87,7 @@ class Transfer {
   private readonly agent: Dispatcher;
   private readonly spool: Spool;
   private etag: string | undefined;
-  /** Furthest point reached: a server that starts over each time makes no progress. */
+  /** The largest offset reached. Starting over counts as progress only beyond it. */
   private best = 0;
   private fruitless = { cut: 0, away: 0 };
   private notFound = 0;
@@ -111,7 +111,7 @@ class Transfer {
     }
   }
 
-  /** True when the file is complete; false when another try is due (it has waited already). */
+  /** Returns true if the file is complete, and false if the caller should retry now. Any backoff has already passed. */
   private async tryOnce(): Promise<boolean> {
     let cause: unknown;
     let isAway: boolean;
@@ -122,7 +122,7 @@ class Transfer {
       if (verdict === "complete" || verdict === "waited") return verdict === "complete";
       if (verdict === "partial" && this.madeProgress()) return false;
       cause = `HTTP ${answer.statusCode}`;
-      isAway = answer.statusCode >= 500; // what a proxy says in its place
+      isAway = answer.statusCode >= 500; // a proxy returns 5xx while the server is down
     } catch (error) {
       if (error instanceof StepError || isLocal(error)) throw error;
       this.download.signal.throwIfAborted();
@@ -159,7 +159,7 @@ class Transfer {
       if (answer.statusCode < 300 || answer.statusCode > 399 || typeof location !== "string") return answer;
       await drop(answer);
       if (!URL.canParse(location, url)) throw new StepError("download", "the server redirected to an invalid URL");
-      // a relative location is resolved first; a `..` in it must not hide in the resolution
+      // An absolute location is checked as it was sent, because parsing it would hide a `..`.
       const target = /^[a-z][a-z0-9+.-]*:/i.test(location) ? location : new URL(location, url).href;
       const verdict = checkRedirect(url, target, hop, allowedUrlPrefixes);
       if (!verdict.allowed) throw new StepError("policy_refused", verdict.because);
@@ -169,7 +169,7 @@ class Transfer {
 
   private async ask(url: string): Promise<Answer> {
     const headers: Record<string, string> = { "accept-encoding": "identity" };
-    // credentials of the offer stay with the origin they were made for
+    // The offer's credentials are sent only to the offer's origin.
     const own = new URL(url).origin === new URL(this.download.url).origin ? this.download.headers() : [];
     for (const { key, value } of own) headers[key.toLowerCase()] = value;
     this.sentHeaders = JSON.stringify(own);
@@ -208,7 +208,7 @@ class Transfer {
       return "waited";
     }
     if ((statusCode === 401 || statusCode === 403) && JSON.stringify(this.download.headers()) !== this.sentHeaders)
-      return "waited"; // a fresh token came while the old one was on its way
+      return "waited"; // the token was refreshed while the request was in flight
     if (statusCode >= 500) return "again";
     throw new StepError("download", `the server returned HTTP ${statusCode}`);
   }
@@ -218,7 +218,7 @@ class Transfer {
     return /^bytes (\d+)-/.exec(String(range))?.[1] === String(this.spool.bytes) && this.spool.bytes > 0;
   }
 
-  /** `size` is that of the whole archive, when the answer holds only a part of it. */
+  /** Writes the response body to the spool. `size` is the archive's total size, if a partial response names it. */
   private async receive(answer: Answer, size: number | undefined): Promise<void> {
     const { maxBytes, requireRoom } = this.download;
     // a destroyed body emits its error again; the loop below has already handled it
@@ -234,7 +234,7 @@ class Transfer {
       await this.takeAll(answer.body, total);
     } finally {
       answer.body.destroy();
-      await this.spool.flush(); // what came counts, also when the rest did not
+      await this.spool.flush(); // keep the received bytes, even after an interruption
     }
     if (end !== undefined && this.spool.bytes < end) throw new Error("the body ended early");
   }
@@ -278,7 +278,7 @@ class Transfer {
     return "waited";
   }
 
-  /** At least `ms`, spread over up to `spread` times more, so that many hosts do not come back in one second. */
+  /** Waits `ms` plus a jitter of up to `spread * ms`, so that hosts do not all retry at once. */
   private async wait(ms: number, spread = 0.5): Promise<void> {
     const { clock } = this.deps;
     await clock.sleep(Math.round(ms * (1 + spread * clock.chance())), this.download.signal);
@@ -304,7 +304,7 @@ function isLocal(error: unknown): boolean {
 const isUnreachable = (error: unknown): boolean =>
   error instanceof ProxyError ? error.code === "PROXY_UNREACHABLE" : UNREACHABLE.has(reasonOf(error));
 
-/** Code or kind only: messages of HTTP libraries may hold addresses and headers. */
+/** Prefers the error's code or name, because messages of HTTP libraries may contain addresses and headers. */
 function reasonOf(cause: unknown): string {
   if (typeof cause === "string") return cause;
   if (cause instanceof ProxyError) return cause.message;

@@ -44,7 +44,7 @@ describe("a package that failed", () => {
     expect(again.of("aa")).toBeUndefined();
   });
 
-  it("after a reboot, waits for what was stored: neither skipped nor longer, wherever the clocks are [H11]", async () => {
+  it("after a reboot, waits for the stored remainder, regardless of the clocks [H11]", async () => {
     const clock = virtualClock();
     const before = await open(clock);
     await before.remember("aa", "x");
@@ -72,7 +72,7 @@ describe("a package that failed", () => {
     expect(backoff.of("aa")).toBeUndefined();
   });
 
-  it("counts also when it cannot be stored", async () => {
+  it("is in backoff even if that cannot be stored", async () => {
     const said: string[] = [];
     const writeDurably = async () => {
       throw Object.assign(new Error("no space"), { code: "ENOSPC" });
@@ -92,7 +92,7 @@ describe("a package that failed", () => {
     expect(said).toHaveLength(1);
   });
 
-  it("is one of at most 32: the oldest is forgotten, so that a hostile server fills no disk", async () => {
+  it("is forgotten after 32 newer failures, so that a hostile server cannot fill the disk", async () => {
     const clock = virtualClock();
     const backoff = await open(clock);
     for (let content = 0; content < 40; content++) await backoff.remember(`hash-${content}`, "x");

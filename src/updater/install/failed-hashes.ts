@@ -24,9 +24,12 @@ type Failure = { configSha256: string | undefined; cause: string; untilMs: numbe
 const MAX_ENTRIES = 32;
 
 export type FailedHashes = {
-  /** Remembers a failed content from now on, with the configuration that was handed over with it, if any. */
+  /** Starts the backoff for an archive, together with the configuration that was offered with it, if any. */
   remember(contentHash: string, cause: string, configSha256?: string): Promise<void>;
-  /** Why it failed and until when (ISO 8601) it is not tried again; undefined when it may be tried, as with another configuration. */
+  /**
+   * Why the archive failed, and when its backoff ends (ISO 8601). Undefined if it may be tried now, which includes with
+   * a different configuration.
+   */
   of(contentHash: string, configSha256?: string): { cause: string; notBefore: string } | undefined;
   /** The archives that are in backoff, for display. */
   all(): { contentHash: string; cause: string; notBefore: string }[];

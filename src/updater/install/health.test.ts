@@ -39,7 +39,7 @@ function host(answers: (check: number) => { runs?: boolean; s?: number | Error; 
 }
 
 describe("health", () => {
-  it("is service, supervisor, collector, in this order; the first that fails ends the check [U81]", async () => {
+  it("is checked for the service, the supervisor and the collector in order, up to the first failure [U81]", async () => {
     const all = host(() => ({}));
     expect(await checkOnce(settings, all.deps)).toBeUndefined();
     expect(all.asked).toEqual(["service", "http://s", "http://c"]);
@@ -62,14 +62,14 @@ describe("health", () => {
   it.each([
     ["never healthy", () => ({ c: 503 })],
     ["healthy twice out of three for ever", (check: number) => ({ c: check % 3 === 0 ? 503 : 200 })],
-  ])("%s fails in time, with the reason", async (_, answers) => {
+  ])("of a collector that is %s fails within the timeout, with the reason", async (_, answers) => {
     const bad = host(answers);
     const before = bad.clock.monotonicMs();
     await expect(waitHealthy(settings, bad.deps)).rejects.toThrow(/^health: .*\b120\b.*: \S/);
     expect(bad.clock.monotonicMs() - before).toBeLessThanOrEqual(120_000);
   });
 
-  it("redirects and other good answers are not 200", async () => {
+  it("requires HTTP 200, and rejects 204, 301 and 404", async () => {
     for (const status of [204, 301, 404])
       expect(await checkOnce(settings, host(() => ({ c: status })).deps)).toContain(String(status));
   });
@@ -106,14 +106,14 @@ function supervised(lives: number[], status = 200) {
   return { deps, seconds };
 }
 
-describe("a collector that exits during the check", () => {
+describe("the health wait for a collector that may exit", () => {
   it.each([
-    ["never", [Infinity], 7, "healthy", 30],
-    ["every 20 s", [20], 7, "health", 47],
-    ["every 1.5 s", [1.5], 7, "health", 10],
-    ["at once", [0], 7, "health", 20],
-    ["once: the count starts again", [12, Infinity], 7, "healthy", 50],
-    ["once, then after as long again: three checks are not enough", [9, 12], 3, "health", 28],
+    ["passes if it never exits", [Infinity], 7, "healthy", 30],
+    ["fails if it exits every 20 s", [20], 7, "health", 47],
+    ["fails if it exits every 1.5 s", [1.5], 7, "health", 10],
+    ["fails if it exits at once", [0], 7, "health", 20],
+    ["passes after one exit, which restarts the count", [12, Infinity], 7, "healthy", 50],
+    ["fails if it exits a second time, even after three good checks", [9, 12], 3, "health", 28],
   ])("%s", async (_, lives, successes, outcome, after) => {
     const { deps, seconds } = supervised(lives);
     const ended = await waitHealthy({ ...settings, successes }, deps).then(
@@ -123,14 +123,14 @@ describe("a collector that exits during the check", () => {
     expect([ended, seconds()]).toEqual([outcome, after]);
   });
 
-  it("gets the whole timeout when it is the rollback target", async () => {
+  it("allows the whole timeout for the rollback target", async () => {
     await expect(
       waitHealthy(settings, supervised([1, 1, 1, Infinity]).deps, { patient: true }),
     ).resolves.toBeUndefined();
   });
 });
 
-describe("before the supervisor is stopped", () => {
+describe("the health endpoint check before the supervisor is stopped", () => {
   it.each([
     ["healthy", [Infinity], 200, true],
     ["unhealthy", [Infinity], 503, true],
@@ -138,7 +138,7 @@ describe("before the supervisor is stopped", () => {
     ["exiting before it answers", [3], 0, true],
     ["running without an endpoint", [Infinity], 0, false],
     ["answering on another path", [Infinity], 404, false],
-  ])("a collector that is %s", async (_, lives, status, mayStop) => {
+  ])("has the expected result for a collector that is %s", async (_, lives, status, mayStop) => {
     const checked = requireReadableHealth(settings, supervised(lives, status).deps, new AbortController().signal);
     expect(await checked.catch((error: { failureClass: string }) => error.failureClass)).toBe(
       mayStop ? undefined : "preflight",

@@ -21,16 +21,16 @@ export type HealthDeps = ShutdownProbe & {
   clock: Clock;
   /** Repairs a supervisor that does not start. */
   mending?: StartupRepair;
-  /** Returns the status of a GET; throws when there is none. */
+  /** Returns the HTTP status of a GET request. Throws if there is no response. */
   statusOf?: (url: string, timeoutMs: number) => Promise<number>;
-  /** Where the collector's health endpoint is now, which its configuration may have changed. */
+  /** Returns the collector's current health URL, which its configuration may have moved. */
   locateCollector?: (configuredUrl: string) => Promise<string>;
   /** Undefined where processes cannot be sampled cheaply (Windows). */
   collector?: CollectorWatch | undefined;
 };
 export type HealthWait = {
   signal?: AbortSignal | undefined;
-  /** Waits out the timeout even through a crash loop: for a version that has no alternative. */
+  /** Waits for the full timeout even during a crash loop. Used for a rollback target, which has no alternative. */
   patient?: boolean;
 };
 
@@ -79,7 +79,7 @@ class Stability {
     return this.inARow >= needed && (runs === undefined || hasOutlivedLastRun(runs, this.deps.clock.monotonicMs()));
   }
 
-  /** Sleeps for `ms`, unless the collector turns out to be in a crash loop, which is then described. */
+  /** Sleeps for `ms`. Returns early with a description if the collector is in a crash loop. */
   async watchFor(ms: number, { signal, patient = false }: HealthWait): Promise<string | undefined> {
     const { clock, collector } = this.deps;
     if (collector === undefined) return await clock.sleep(ms, signal).then(() => undefined);
@@ -87,7 +87,7 @@ class Stability {
       const slice = Math.min(left, SAMPLE_EVERY_MS);
       await clock.sleep(slice, signal);
       const { runs, present } = await collector();
-      // a collector that we do not recognize, such as one behind a wrapper, is not absent while it answers
+      // A collector whose process is not recognized, as behind a wrapper, counts as present while it answers.
       this.absentMs = present || this.inARow > 0 ? 0 : this.absentMs + slice;
       const crashLoop = crashLoopOf(runs, this.absentMs);
       if (crashLoop !== undefined && !patient) return crashLoop;
@@ -96,7 +96,7 @@ class Stability {
   }
 }
 
-/** What is wrong now; undefined when nothing is. */
+/** Runs one health check. Returns the problem, or undefined if the host is healthy. */
 export async function checkOnce(settings: HealthSettings, deps: HealthDeps): Promise<string | undefined> {
   if (!(await deps.isServiceRunning())) return "the supervisor's service is not running";
   return (await probeEndpoints(settings, deps, (status) => status === 200))?.problem;
@@ -114,7 +114,7 @@ export async function requireReadableHealth(
   const { clock, collector } = deps;
   const deadline = clock.monotonicMs() + Math.min(READABLE_WITHIN_MS, settings.timeoutMs);
   while (collector !== undefined && runningId((await collector()).runs) !== undefined) {
-    if (!(await deps.isServiceRunning())) return; // an orphan: the swap ends it
+    if (!(await deps.isServiceRunning())) return; // the collector is an orphan, which the swap stops
     const failed = await probeEndpoints(settings, deps, (status) => status === 200 || status >= 500);
     if (failed === undefined) return;
     if (clock.monotonicMs() >= deadline)
@@ -164,6 +164,6 @@ async function getStatus(url: string, timeoutMs: number): Promise<number> {
     await body.dump({ limit: 64 * 1024 });
     return statusCode;
   } finally {
-    await dispatcher.destroy(); // a kept connection would ask the process that is gone
+    await dispatcher.destroy(); // a reused connection could lead to a process that has exited
   }
 }

@@ -23,7 +23,7 @@ export type StagedBinary = Proven<
     archiveSha256: string;
     binarySha256: string;
     source: InstallMarker["source"];
-    /** The offered configuration, which the binary was tried with. */
+    /** The offered configuration, with which the preflight validated the binary. */
     config?: Uint8Array | undefined;
   },
   "preflight"

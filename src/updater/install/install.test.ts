@@ -70,7 +70,7 @@ const update = async (version: string, over: Partial<HostDeps> = {}) =>
   await attempt(offerOf(archive(version), server), over);
 const stepsOf = (report: UpdateAttempt) => Object.fromEntries(report.steps.map(({ step, status }) => [step, status]));
 
-/** What each part of an attempt leaves behind when it is done, in order. */
+/** The side effect that completes each part of an attempt, in order. */
 const MILESTONE = {
   downloaded: "write <state>/spool/archive-*",
   unpacked: "sync <install>/versions/.staging-*/otelcol-contrib",
@@ -190,7 +190,7 @@ describe("an update", () => {
     expect([server.requests, host.calls]).toEqual([[], ["stop 0.160.0", "start 0.161.0"]]);
   });
 
-  it("the shortcut needs marker and bytes: a changed active binary is downloaded, compared, and never overwritten [U72]", async () => {
+  it("of the active version fails if the active binary was modified, and does not overwrite it [U72]", async () => {
     await update("0.161.0");
     writeFileSync(join(host.installDir, "versions/0.161.0", BINARY), script("0.161.0", "# changed"));
     const report = await update("0.161.0");
@@ -206,7 +206,7 @@ describe("an update", () => {
     expect([report.status, host.calls, host.marker("0.160.0")["source"]]).toEqual(["succeeded", [], "package"]);
   });
 
-  it("with activation copy the stable path holds the new bytes and the old ones stay beside it [U77]", async () => {
+  it("with activation copy puts the new binary at the stable path, and keeps the old one as .previous [U77]", async () => {
     const bin = join(host.installDir, "bin");
     mkdirSync(bin);
     writeFileSync(join(bin, BINARY), script("0.160.0"), { mode: 0o755 });
@@ -239,7 +239,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
       /^verification: .*\[bundle_digest_mismatch\]/,
     ],
     [
-      "a signature of a release whose number begins alike",
+      "a signature for a version with the same prefix",
       async () => ({
         signature: await authority.signFile(`sha256:${sha256(archive("0.161.0").bytes)}`, { tag: "v0.161.01" }),
       }),
@@ -261,7 +261,11 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
     ["a wrong content hash", async () => ({ contentHash: "0".repeat(64) }), /^verification: .*0{12}/],
     ["no content hash", async () => ({ contentHash: "" }), /^verification: .*SHA-256/],
     ["a malformed version", async () => ({ versionText: "v0.162" }), /^policy_refused: .*0\.162/],
-    ["a URL elsewhere", async () => ({ url: "http://127.0.0.1:1/api/v1/artifacts/x" }), /^policy_refused: /],
+    [
+      "a URL outside the allowed prefixes",
+      async () => ({ url: "http://127.0.0.1:1/api/v1/artifacts/x" }),
+      /^policy_refused: /,
+    ],
     [
       "a binary that names another version",
       async () => ({ archive: await makeArchive(authority, "0.161.0", inRoot(script("0.160.0"))) }),
@@ -288,16 +292,16 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
       /^verification: .*otelcol-contrib/,
     ],
     [
-      "an archive that is none",
+      "an archive that is not gzip",
       async () => ({ archive: await bare(Buffer.from("no gzip")) }),
       /^verification: .*\b(gzip|tar)\b/,
     ],
     [
-      "an archive that was cut",
+      "a truncated archive",
       async () => ({ archive: await bare(archive("0.161.0").bytes.subarray(0, 200)) }),
       /^verification: .*\b(gzip|tar)\b/,
     ],
-  ])("%s [U5][U29][U67][U68][U70][U93][H8][H21]", async (_, make, error) => {
+  ])("%s fails the attempt [U5][U29][U67][U68][U70][U93][H8][H21]", async (_, make, error) => {
     const { archive: other, ...over } = await make();
     const offered = other ?? archive("0.161.0");
     server.overrides.set(pathOf(offered), (_request, response) => response.end(offered.bytes));
@@ -347,7 +351,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
     unchanged();
   });
 
-  it("a saved remote configuration that the supervisor could not start on again", async () => {
+  it("a saved remote configuration that would prevent a restart fails the preflight", async () => {
     // AgentRemoteConfig { config { config_map { "": body "a: [" } } }
     const body = Buffer.from("a: [");
     const file = Buffer.concat([Buffer.from([0x0a, body.length]), body]);
@@ -362,7 +366,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
   });
 
   it.each(["downloaded", "unpacked", "marked", "placed", "journaled"] as const)(
-    "a withdrawal after %s",
+    "a withdrawal after the milestone %s fails the attempt as withdrawn",
     async (point) => {
       let withdraw = (): unknown => undefined;
       const deps = host.deps(
@@ -407,7 +411,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
   });
 
   it.each(["archive-", "/.staging-", ".json"])(
-    "a full disk at files like %s is disk_full and leaves nothing behind [H12]",
+    "a full disk while writing a path with %s fails with disk_full and leaves nothing behind [H12]",
     async (part) => {
       const full: typeof systemFiles = {
         ...systemFiles,
@@ -441,7 +445,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
     unchanged();
   });
 
-  it("an archive above the size limit", async () => {
+  it("an archive above the size limit fails the download", async () => {
     const { limits } = host.deps(server, authority);
     expect((await update("0.161.0", { limits: { ...limits, maxArchiveBytes: 100 } })).error).toMatch(
       /^download: the archive is larger than 100 bytes/,
@@ -459,7 +463,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     ],
     ["the supervisor does not stop", () => void (host.stopFails = 1), /install: does not stop/],
     ["the supervisor does not start", () => void (host.startFails = 1), /install: does not start/],
-  ])("%s", async (_, arrange, cause) => {
+  ])("when %s", async (_, arrange, cause) => {
     arrange();
     const report = await update("0.161.0");
     expect(report).toMatchObject({ status: "rolled_back", healthy: true, from: "0.160.0" });
@@ -469,7 +473,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     expect([host.active, host.runs, host.journalExists, host.leftovers]).toEqual(["0.160.0", "0.160.0", false, []]);
   });
 
-  it("the version after a rollback is neither pruned nor lost [H7]", async () => {
+  it("the version that was rolled back to is kept as the next update's rollback target [H7]", async () => {
     await update("0.161.0");
     host.healthOf = (version) => (version === "0.162.0" ? 503 : 200);
     await update("0.162.0");
@@ -517,8 +521,8 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
 
   it("a version whose rollback failed is neither a success when offered again nor a rollback target", async () => {
     host.healthOf = () => 503;
-    await update("0.161.0"); // both fail: the way back ends on 0.160.0
-    await host.deps(server, authority).layout.activate("0.161.0"); // as after a way back that stopped before that
+    await update("0.161.0"); // the update and its rollback both fail; 0.160.0 is active
+    await host.deps(server, authority).layout.activate("0.161.0"); // as if the rollback had stopped early
     const again = await update("0.161.0");
     expect([again.status, again.error]).toEqual(["failed", expect.stringMatching(/^install: .*0\.161\.0/)]);
     expect(host.journalExists).toBe(true);
@@ -527,7 +531,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     expect([next.status, next.from, host.active, host.runs]).toEqual(["rolled_back", "0.160.0", "0.160.0", "0.160.0"]);
   });
 
-  it("without a previous version there is nothing to roll back to: it fails, unhealthy, and says so [U41][U85]", async () => {
+  it("a first install fails as unhealthy, and reports that there is no version to roll back to [U41][U85]", async () => {
     host.empty();
     host.healthOf = () => 503;
     const report = await update("0.161.0");

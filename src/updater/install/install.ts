@@ -20,15 +20,18 @@ import { unpack } from "./unpack.ts";
 import type { HostDeps, StagedBinary, Proven } from "./install-deps.ts";
 
 export type Offer = {
-  /** As offered, with its `v`. */
+  /** The version as offered, with its `v` prefix. */
   versionText: string;
   url: string;
   /** Called before each request, so that a running download uses a refreshed token. */
   headers: () => DownloadHeaders;
-  /** Hex; empty when the offer has none. */
+  /** The archive's SHA-256 in hex. Empty if the offer has none. */
   contentHash: string;
   signature: Uint8Array;
-  /** The configuration that belongs to this version, as an encoded `AgentRemoteConfig`; undefined: the current one stays. */
+  /**
+   * The configuration that belongs to this version, as an encoded `AgentRemoteConfig`. If undefined, the current
+   * configuration stays.
+   */
   config?: Uint8Array | undefined;
 };
 type Allowed = { version: string; offer: Offer; active: Active | undefined };
@@ -43,11 +46,11 @@ export async function install(offer: Offer, tracker: AttemptTracker, host: HostD
   const archive = await spool(allowed, tracker, host); // hashed, not yet trusted
   await tracker.stepDone();
   const verified = await verify(archive, allowed, host); // digest, then signature for exactly this version
-  const binary = await stage(verified, allowed, host); // unpacked beside the running one; the preflight ran it
+  const binary = await stage(verified, allowed, host); // unpacked to a staging folder, and passed the preflight
   if (await isBinaryActive(binary, host)) return await tracker.succeedEarly();
   await requireReadableHealth(host.health.settings, host.health.deps, tracker.signal);
   await tracker.stepDone();
-  await swap(binary, tracker, host); // from here on: forward, or back to the version before
+  await swap(binary, tracker, host); // from here on, the attempt either succeeds or rolls back
 }
 
 async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> {
@@ -65,7 +68,7 @@ async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> 
   return { version: normalizeVersion(offer.versionText), offer, active } as AllowedOffer;
 }
 
-/** Whether the active version came from this very archive and its bytes are still those that were verified. */
+/** Whether the active version came from the offered archive, and its binary is unchanged since verification. */
 async function isArchiveActive({ active, offer, version }: AllowedOffer, host: HostDeps): Promise<boolean> {
   const marker = active?.marker;
   if (active === undefined || marker === undefined || active.version !== version) return false;
@@ -115,7 +118,9 @@ async function verify(
   return archive as VerifiedArchive;
 }
 
-/** Small archives can unpack to large files; a collector is some four times its archive. */
+/**
+ * Limits the unpacked size to this multiple of `maxArchiveBytes`. A collector is about four times its archive's size.
+ */
 const UNPACKED_FACTOR = 8;
 /** Peak number of binaries on disk. Copy mode needs the version's own, the running one and the previous one. */
 const COPIES = { symlink: 1, copy: 3 } as const;

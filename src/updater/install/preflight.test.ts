@@ -36,7 +36,7 @@ const log = {
 /** How often the binary ran with --version or validate: each run is logged with its output. */
 const runs = (): number => logged.filter((fields) => "output" in fields).length;
 
-/** A binary whose `validate` succeeds if the configuration says so and the environment is the service's. */
+/** A fake collector whose `validate` succeeds if the configuration contains "good" and it has the service's `TOKEN`. */
 function binary(): string {
   const path = join(root, "otelcol");
   const script = `#!/bin/sh\ncase "$1" in --version) echo "otelcol version 0.161.0";;\nvalidate) grep -q good "$3" && [ "$TOKEN" = t ] || exit 7;; esac\n`;
@@ -65,17 +65,17 @@ const check = async (effectiveConfig: string, account: CollectorLaunch = ours) =
     log,
   );
 
-describe("the version that a binary names", () => {
+describe("the output of --version", () => {
   it.each([
     "otelcol-contrib version 0.161.0",
     "otelcol-contrib version v0.161.0\n",
     "version: 0.161.0, build 7",
     '{"version":"0.161.0"}',
-  ])("%j names it", (output) => {
+  ])("%j matches 0.161.0", (output) => {
     expect(namesVersion(output, "0.161.0")).toBe(true);
   });
   it.each(["otelcol-contrib version 0.160.0", "0.161.01", "10.161.0", "0.161.0-rc.1", "0.161", ""])(
-    "%j does not",
+    "%j does not match 0.161.0",
     (output) => {
       expect(namesVersion(output, "0.161.0")).toBe(false);
     },
@@ -124,7 +124,7 @@ describe("validate", () => {
     ["a: ${file:/x}", true],
     ["a: ${https://x}", true],
     ["a: ${yaml:b}", true],
-  ])("%s has foreign providers: %s", (text, foreign) => {
+  ])("the configuration %s uses a provider other than env: %s", (text, foreign) => {
     expect(hasForeignProviders(text)).toBe(foreign);
   });
 });
@@ -142,7 +142,7 @@ describe("files of the supervisor's account", () => {
 });
 
 describe("validate as the supervisor's account", () => {
-  /** A collector that tells who it is, with which groups and environment, and whether it could read a file of root's. */
+  /** A fake collector that records its user, groups and environment, and whether it can read a file owned by root. */
   const teller = `#!/bin/sh
 case "$1" in --version) echo "otelcol version 0.161.0";;
 validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>/dev/null || echo refused; } > $(dirname "$0")/told;; esac
@@ -159,7 +159,7 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
     ["its group alone", {}, "", "refused"],
     ["its supplementary groups", { groups: [4] }, " 4", "secret"],
     ["its ambient capabilities", { capabilities: ["dac_read_search"] }, "", "secret"],
-  ])("runs with that user, its environment and %s, whatever it provides [U71]", async (_, more, groups, read) => {
+  ])("runs with that user, its environment and %s, with any provider [U71]", async (_, more, groups, read) => {
     chmodSync(root, 0o755);
     writeFileSync(join(root, "otelcol"), teller, { mode: 0o755 });
     writeFileSync(join(root, "root-only"), "secret", { mode: 0o640 });
@@ -177,8 +177,8 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
     expect(direct ?? "refused").toBe(read);
   });
 
-  it("otherwise only for configurations without non-environment providers [U71]", async () => {
-    // an account that nobody here can become, or an environment that nobody knows
+  it("runs without that account or environment only if the configuration uses no provider other than env [U71]", async () => {
+    // Accounts that the updater cannot switch to, or whose environment is unknown.
     const foreign: ServiceAccount[] = [
       { uid: undefined, gid: undefined, environment: { TOKEN: "t" } },
       { ...ours, environment: undefined },
@@ -194,7 +194,7 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
 });
 
 describe("components", () => {
-  /** A collector with these components; `validate` ends with `code`. */
+  /** A fake collector that lists `components`. Its `validate` prints `says` and exits with `code`. */
   function build(components: string, code = 0, says = ""): string {
     const path = join(root, "otelcol");
     writeFileSync(join(root, "list.yaml"), components);
@@ -228,7 +228,7 @@ describe("components", () => {
     );
   });
 
-  it("are named also where validate refuses them, but not where it understands them under another name", async () => {
+  it("that are unlisted fail the preflight if validate rejects them, and pass if it accepts them", async () => {
     const validate = async () => ours;
     const unknownKafka = `'receivers' unknown type: "kafka" for id: "kafka"`;
     await expect(judge(build(listed("otlp, nop"), 1, unknownKafka), wanted, { validate })).rejects.toThrow(
@@ -245,7 +245,7 @@ describe("components", () => {
     expect(message).not.toMatch(/kafka|hunter2/);
   });
 
-  it("that every supervisor needs: without the opamp extension it is refused, without nop it is warned of", async () => {
+  it("that the supervisor needs are checked: a missing opamp extension fails, and a missing nop warns", async () => {
     const without = build(listed("otlp, kafka, nop", "nop", "health_check"));
     await expect(judge(without, "")).rejects.toThrow(/^preflight: .*extensions\/opamp\b/);
     await judge(build(listed("otlp, kafka", "otlp_http")), wanted);
@@ -264,7 +264,7 @@ describe("components", () => {
 });
 
 describe("the supervisor's next start", () => {
-  it.each(SAVED_BODIES)("on a saved configuration with %s", async (_, body, problem) => {
+  it.each(SAVED_BODIES)("is predicted correctly for a saved configuration with %s", async (_, body, problem) => {
     const path = join(root, "last_recv_remote_config.dat");
     writeFileSync(path, savedRemoteConfig("ok: 1\n", body));
     expect(await savedConfigProblem(path)).toBe(problem);

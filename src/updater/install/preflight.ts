@@ -19,7 +19,7 @@ import { savedConfigProblem } from "../recovery/saved-config.ts";
 
 export type Preflight = {
   binaryPath: string;
-  /** Without it, the binary runs where it is. */
+  /** If undefined, the binary runs from `binaryPath`. */
   runnable?: Runnable | undefined;
   version: string;
   /** How the supervisor launches the collector. Without it `validate` is not run. */
@@ -28,9 +28,12 @@ export type Preflight = {
   lastRemoteConfig: string;
   /** The file with the configuration that the new collector will run with. */
   effectiveConfig?: string | undefined;
-  /** Which process holds a port that the supervisor or that configuration needs; undefined: none. */
+  /** Describes a conflict on a port that the supervisor or the configuration needs, if there is one. */
   portProblem?: ((effectiveConfig: string | undefined) => Promise<string | undefined>) | undefined;
-  /** Why the installed supervisor cannot run this collector version; undefined: it can, or its own version is unknown. */
+  /**
+   * Why the installed supervisor cannot run this collector version. Undefined if it can, or if the supervisor's version
+   * is unknown.
+   */
   supervisorProblem?: ((version: string) => Promise<string | undefined>) | undefined;
 };
 type Run = (what: string, run: ProgramRun) => Promise<ProgramResult>;
@@ -38,7 +41,7 @@ type Run = (what: string, run: ProgramRun) => Promise<ProgramResult>;
 const VERSION_TIMEOUT_MS = 30_000;
 const VALIDATE_TIMEOUT_MS = 60_000;
 
-/** Throws (class `preflight`) with what failed, exit code and where to look. */
+/** Throws (class `preflight`) with the failed check, its exit code and where to find its output. */
 export async function preflight(it: Preflight, clock: Clock, log: Log, timeoutMs = VERSION_TIMEOUT_MS): Promise<void> {
   const start = runnerOf(clock);
   const file = await executableOf(it);
@@ -63,7 +66,10 @@ function runnerOf(clock: Clock): Run {
   };
 }
 
-/** The error for a program that did not start. `EACCES` alone would send the reader to the file's mode. */
+/**
+ * The error for a program that did not start. It names a `noexec` mount, because `EACCES` alone suggests a wrong file
+ * mode.
+ */
 export async function cannotRun(what: string, file: string, error: unknown): Promise<StepError> {
   const { code = "unknown reason" } = error as NodeJS.ErrnoException;
   const mount = code === "EACCES" ? await noexecMountOf(file) : undefined;
@@ -117,7 +123,10 @@ export function namesVersion(output: string, version: string): boolean {
   return output.split(/[\s,;:()"'=]+/).some((word) => normalizeVersion(word) === version);
 }
 
-/** The supervisor does not start again on a saved configuration that it cannot read: stopping it would lose the host. */
+/**
+ * The supervisor cannot start with a saved configuration that it cannot read, so stopping it would leave the host
+ * without a collector.
+ */
 async function checkLastRemoteConfig(path: string): Promise<void> {
   const problem = await savedConfigProblem(path);
   if (problem === undefined) return;
@@ -135,9 +144,9 @@ export function hasForeignProviders(config: string): boolean {
 type Verdict = "accepted" | "not_run" | (ValidationCause & { how: string });
 
 /**
- * Runs `validate` as the supervisor would run the collector. The configuration comes from a less privileged account and may
- * make the collector read what only we can read, so where we cannot become that account, only configurations whose every
- * provider is `env` are checked.
+ * Runs `validate` as the supervisor would run the collector. The configuration comes from a less privileged account,
+ * and could make the collector read the updater's files. So if the updater cannot switch to that account, it validates
+ * only configurations whose providers are all `env`.
  */
 async function validate(it: Validation, start: Run, log: Log): Promise<Verdict> {
   const { effectiveConfig } = it;

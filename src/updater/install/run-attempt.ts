@@ -18,7 +18,7 @@ export async function beginTracking(offer: Offer, host: HostDeps, deps: TrackerD
 }
 
 /**
- * Afterwards the attempt has ended, and the host runs one version, or the report says that both failed. Throws
+ * Runs the attempt to its end. The host then runs one version, or the report says that the rollback failed too. Throws
  * `SystemShutdown`, with the attempt and its journal still open, when the system goes down during the swap.
  */
 export async function runAttempt(offer: Offer, tracker: AttemptTracker, host: HostDeps): Promise<UpdateAttempt> {

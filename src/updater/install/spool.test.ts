@@ -18,7 +18,9 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A real file whose writes begin late, as on a busy disk: a block that is used again too early shows in the file. */
+/**
+ * A real file whose writes can be delayed, as on a busy disk. A buffer that is reused too early then corrupts the file.
+ */
 async function open(before: (write: number) => Promise<void> = async () => undefined): Promise<OutputFile> {
   const file = await systemFiles.create(path, 0o600);
   let writes = 0;

@@ -16,7 +16,7 @@ export class Spool {
   private filled = 0;
   private writing: Promise<void> = Promise.resolve();
   private taking: Promise<void> = Promise.resolve();
-  /** Bytes taken so far; after `flush` all of them are in the file. */
+  /** The number of bytes appended so far. After `flush`, all of them are in the file. */
   bytes = 0;
 
   constructor(file: OutputFile) {
@@ -42,7 +42,7 @@ export class Spool {
 
   /** Writes all buffered data, including that of a running `take`. */
   async flush(): Promise<void> {
-    await this.taking.catch(() => undefined); // what failed there is a write, and fails again below
+    await this.taking.catch(() => undefined); // a failed write is thrown again below
     if (this.filled > 0) await this.pass();
     await this.writing;
   }
@@ -58,7 +58,7 @@ export class Spool {
     return this.hash.digest("hex");
   }
 
-  /** Begins to write the block that filled, once the one before it is written. */
+  /** Waits for the previous write, then starts writing the current block. */
   private async pass(): Promise<void> {
     await this.writing;
     const block = this.filling.subarray(0, this.filled);

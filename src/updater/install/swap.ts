@@ -13,9 +13,9 @@ import { throwIfShuttingDown } from "../host/shutdown.ts";
 export type SwapWatch = Pick<AttemptTracker, "stopping" | "stepDone">;
 
 /**
- * Marker, move, journal, stop, configuration, activate, start, health. Throws at the step that failed; the caller
- * decides on the rollback. `signal` aborts the health wait and is for seeds only: everything stops with the
- * container, and the journal stays.
+ * Switches the host to the staged version and waits until it is healthy. Throws at the step that failed; the caller
+ * decides on the rollback. `signal` aborts the health wait and is for seeds only: everything stops with the container,
+ * and the journal stays.
  */
 export async function swap(
   binary: StagedBinary,
@@ -27,7 +27,7 @@ export async function swap(
   const previous = await versionBefore(host);
   const { version, archiveSha256, binarySha256, source } = binary;
   await placeVersion(binary, previous?.version ?? "", host);
-  if ((await journal.read()).state === "none") await handover.discardBackup(); // outdated if a journal was lost
+  if ((await journal.read()).state === "none") await handover.discardBackup(); // a backup without a journal is stale
   await journal.write({
     phase: "swapping",
     version,
@@ -99,7 +99,10 @@ export async function versionBefore({ layout, journal }: HostDeps): Promise<Jour
   return { version: active.version, binarySha256: active.binarySha256 };
 }
 
-/** After a failed rollback, any collector is better than none. The updater's next start retries. Never throws. */
+/**
+ * Starts whichever version is active after a failed rollback. The updater's next start retries the rollback. Never
+ * throws.
+ */
 export async function startWhatIsThere({ service, log }: HostDeps): Promise<void> {
   try {
     await service.start();
@@ -109,8 +112,8 @@ export async function startWhatIsThere({ service, log }: HostDeps): Promise<void
 }
 
 /**
- * Back to the previous version: stop, activate, configuration, start, health. The journal stays: the caller clears it once the outcome is
- * stored. Throws when it fails; then it stays for good, and the next start tries again.
+ * Rolls back to the previous version and its configuration, and waits until it is healthy. The caller clears the
+ * journal after storing the outcome. On failure this throws and the journal stays, so that the next start retries.
  */
 export async function rollBack(
   entry: Omit<JournalEntry, "phase" | "previous"> & { previous: NonNullable<JournalEntry["previous"]> },
@@ -138,8 +141,8 @@ export async function rollBack(
 }
 
 /**
- * Returns a host whose first install failed to having no collector, so that it says so and can be offered one again. Never
- * throws: a journal that stays makes the next start try again.
+ * Deactivates a failed first install, so that the host reports no collector and can be offered one again. Never throws:
+ * on failure the journal stays, and the next start retries.
  */
 export async function undoFirstInstall(host: HostDeps): Promise<void> {
   try {

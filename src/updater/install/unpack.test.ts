@@ -36,7 +36,7 @@ describe("an archive", () => {
       [[{ name: "LICENSE" }, "x"], [{ name: "docs", type: "directory" }], [{ name: "docs/otelcol" }, "other"], good],
     ],
     ["with names that only look dangerous", [[{ name: "..a" }, "x"], [{ name: "a..b/c" }, "x"], good]],
-  ])("%s gives exactly the executable [U69]", async (_, entries) => {
+  ])("%s unpacks to the executable alone [U69]", async (_, entries) => {
     await tryUnpack(entries);
     expect(readdirSync(join(root, "staging"))).toEqual(["otelcol"]);
     expect(readFileSync(join(root, "staging/otelcol"), "utf8")).toBe("binary");
@@ -49,17 +49,17 @@ describe("an archive", () => {
     ["with a link elsewhere, beside a good binary", [good, [{ name: "x", type: "symlink", linkname: "otelcol" }]]],
     ["with a device", [good, [{ name: "null", type: "character-device" }]]],
     ["with a pipe", [good, [{ name: "pipe", type: "fifo" }]]],
-    ["that climbs", [good, [{ name: "../evil" }, "x"]]],
-    ["that climbs in the middle", [good, [{ name: "a/../../evil" }, "x"]]],
-    ["that climbs with backslashes", [good, [{ name: "..\\evil" }, "x"]]],
+    ["with a leading parent segment", [good, [{ name: "../evil" }, "x"]]],
+    ["with a parent segment inside a path", [good, [{ name: "a/../../evil" }, "x"]]],
+    ["with a parent segment and backslashes", [good, [{ name: "..\\evil" }, "x"]]],
     ["with an absolute path", [good, [{ name: "/evil" }, "x"]]],
     ["with a drive letter", [good, [{ name: "C:evil" }, "x"]]],
     ["with the binary twice", [good, good]],
     ["with the binary twice in different spelling", [good, [{ name: "./otelcol" }, "other"]]],
-    ["whose binary lies deeper only", [[{ name: "bin/otelcol" }, "binary"]]],
+    ["whose binary is only in a subfolder", [[{ name: "bin/otelcol" }, "binary"]]],
     ["whose binary is a folder", [[{ name: "otelcol", type: "directory" }]]],
-    ["without anything", []],
-  ])("%s is refused whole [U69][H13]", async (_, entries) => {
+    ["without entries", []],
+  ])("%s is rejected [U69][H13]", async (_, entries) => {
     await expect(tryUnpack(entries)).rejects.toMatchObject({ failureClass: "verification" });
     expect(readdirSync(root).toSorted()).toEqual(["a.tar.gz", "staging"]);
   });
@@ -73,7 +73,7 @@ describe("an archive", () => {
     ).rejects.toThrow(/^verification: .*\b1000000\b/);
   });
 
-  it("that does not fit on the disk is disk_full before it is written", async () => {
+  it("that does not fit on the disk fails with disk_full before it is written", async () => {
     const files = { ...systemFiles, freeBytes: async () => 3 };
     const archive = join(root, "b.tar.gz");
     const tar = pack();
@@ -85,7 +85,7 @@ describe("an archive", () => {
     ).rejects.toThrow(/^disk_full: .*verifying.* \S+staging .* 6 .* 3 /);
     const roomy = { ...systemFiles, freeBytes: async () => 17 };
     const once = { archive, binary: "otelcol", folder: join(root, "staging"), maxBytes: 1_000_000 };
-    // with copies the same bytes lie on the disk three times
+    // With `activation: copy`, the binary is on the disk three times.
     await expect(unpack({ ...once, copies: 3 }, roomy)).rejects.toThrow(/^disk_full: .*\b18\b/);
     await unpack(once, roomy);
   });

@@ -4,7 +4,7 @@ import { textAttribute } from "../../protocol/messages.ts";
 import { describeUpdater } from "./attributes.ts";
 import { parseUpdaterConfig } from "../config.ts";
 
-/** Names of the collector's releases, which are Go's. */
+/** Collector releases use Go's names for architectures and operating systems. */
 const GO_ARCH: Record<string, string> = { x86_64: "amd64", aarch64: "arm64", arm64: "arm64" };
 const GO_OS: Record<string, string> = { linux: "linux", darwin: "darwin", win32: "windows" };
 

@@ -60,11 +60,12 @@ const optional = (name: string, value: string | undefined): [string, AnyValue][]
 
 /**
  * Reads the collector's instance UID from the supervisor's `persistent_state.yaml`. The supervisor writes that file in
- * place: an empty or half one, or none, gives undefined, and the caller keeps what it knew.
+ * place, so it can be empty or incomplete. The result is then undefined, as for a missing file, and the caller keeps
+ * the last known UID.
  */
 export async function readCollectorUid(storageDir: string): Promise<string | undefined> {
   const bytes = await readForeignFile(join(storageDir, SUPERVISOR_STATE_FILE));
-  // only a whole line counts: a cut one could be another id
+  // Match only a complete line, because the file may be partly written.
   const line = /^instance_id:[ \t]*["']?([0-9A-Fa-f-]{36})["']?[ \t]*\r?\n/m.exec(bytes?.toString("utf8") ?? "");
   return line?.[1] === undefined ? undefined : readUid(line[1]);
 }

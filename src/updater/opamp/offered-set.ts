@@ -27,8 +27,8 @@ export function answerOf(
 }
 
 /**
- * A status that was in progress when the program ended has failed: the server must not see it stuck. One that names a failed
- * rollback is outdated once the report says that the host is healthy again.
+ * Marks a package status that was in progress when the updater exited as failed, so that the server does not see it
+ * stuck. Also replaces a `rollback_failed` error once the report shows that the host is healthy again.
  */
 export function closeStale(memory: PackageMemory, report: UpdateAttempt | undefined): PackageMemory {
   const error = report?.error || "interrupted by a restart of the updater";

@@ -33,7 +33,7 @@ import { recover } from "../recovery/recover.ts";
 
 type ClientOptions = Parameters<ConstructorParameters<typeof Updater>[0]["connect"]>[0];
 
-/** The server's view: each told state in order, merged as OpAMP says (absent means unchanged). */
+/** A fake connection that records each reported state. `state` merges them as in OpAMP: absent means unchanged. */
 class Wire {
   readonly told: AgentState[] = [];
   options: ClientOptions | undefined;
@@ -70,7 +70,7 @@ class Wire {
   async send(packagesAvailable: PackagesAvailable): Promise<void> {
     await this.options?.onMessage({ instanceUid: this.uid, flags: 0n, capabilities: 0n, packagesAvailable });
   }
-  /** Waits, bounded, until what was told satisfies. */
+  /** Waits until the condition is true, with a timeout. */
   async until(holds: () => boolean): Promise<void> {
     await eventually("what the updater tells", holds, undefined, { explain: () => JSON.stringify(this.attempt) });
   }
@@ -179,7 +179,7 @@ describe("the updater's reports", () => {
     expect(first?.packageStatuses?.packages.size).toBe(0);
   });
 
-  it("the collector's uid appears with the supervisor's file, survives half a file, and follows a new one [U13][U14]", async () => {
+  it("the collector's UID is read from the supervisor's file, survives a partial write, and follows a change [U13][U14]", async () => {
     await start();
     const uid = () =>
       textAttribute(wire.state.agentDescription?.nonIdentifyingAttributes ?? new Map(), BRAND.attributes.collectorUid);
@@ -197,7 +197,7 @@ describe("the updater's reports", () => {
     await wire.until(() => uid() === two);
   });
 
-  it("a new instance uid is kept over a restart and described [U10][H24]", async () => {
+  it("a new instance UID from the server is reported, and survives a restart [U10][H24]", async () => {
     await start();
     const renamed = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5099";
     wire.uid = renamed;
@@ -308,9 +308,9 @@ describe("an offer", () => {
   });
 
   it.each<[string, number, Parameters<ArchiveServer["overrides"]["set"]>[1], RegExp]>([
-    ["is not there", 3, (_, response) => response.writeHead(404).end(), /^download: .*404/],
-    ["is cut for good", 25, (_, response) => void response.destroy(), /^download: .*UND_ERR_SOCKET/],
-    ["is another one", 1, (_, response) => void response.end("other bytes"), /^verification: .*[0-9a-f]{12}/],
+    ["is missing", 3, (_, response) => response.writeHead(404).end(), /^download: .*404/],
+    ["is always interrupted", 25, (_, response) => void response.destroy(), /^download: .*UND_ERR_SOCKET/],
+    ["has another checksum", 1, (_, response) => void response.end("other bytes"), /^verification: .*[0-9a-f]{12}/],
   ])(
     "whose archive %s is INSTALL_FAILED after %i requests, and is not retried early, even after a restart [U31][H11]",
     async (_, tries, answer, error) => {
@@ -370,7 +370,7 @@ describe("an offer", () => {
     expect(withdrawn?.lastError).toMatch(/^withdrawn: /);
     expect(host.calls).toEqual(["stop 0.160.0", "start 0.162.0"]);
     server.overrides.clear();
-    await wire.send(offer("0.161.0")); // nothing was remembered: it is tried at once (and is the allowed way nowhere else)
+    await wire.send(offer("0.161.0")); // a withdrawal causes no backoff, so this reaches the policy check
     await wire.until(() => wire.attempt?.version === "0.161.0" && wire.attempt.status === "failed");
     expect(wire.attempt?.error).toMatch(/^policy_refused: /);
   });

@@ -43,7 +43,7 @@ export type UpdaterDeps = {
   connect: (options: Omit<AgentClientOptions, "endpoint" | "headers" | "tls" | "log">) => AgentClient;
 };
 
-/** A set of packages, and the configuration that the same message handed over. */
+/** The offered packages, and the configuration that came in the same message. */
 type Delivery = PackagesAvailable & { config: Uint8Array | undefined };
 
 type Running = {
@@ -58,10 +58,12 @@ type Running = {
 /** The error of an attempt that the updater's own shutdown interrupted. */
 const STOPPED = "interrupted: the updater was stopped";
 const MISSING_UID_READ_MS = 5_000;
-/** A container's supervisor starts together with the updater, and the server waits for the link. */
+/**
+ * A container's supervisor starts together with the updater, and the server needs the collector's UID to link the two.
+ */
 const CONTAINER_UID_READ_MS = 200;
 const PROGRESS_EVERY_MS = 2_000;
-/** Failures after which the same content may be tried at once: nothing was wrong with it. */
+/** Failure classes that cause no backoff, because nothing was wrong with the archive. */
 const NOT_REMEMBERED: ReadonlySet<string | undefined> = new Set(["withdrawn", "policy_refused"]);
 
 export class Updater {
@@ -97,7 +99,7 @@ export class Updater {
           instanceUid: this.client.instanceUid,
           supervisorVersion: this.supervisorVersion,
           collectorUid: this.collectorUid,
-          // Otherwise the server would begin a first install.
+          // A running seed counts as installed, or the server would begin a first install.
           collectorInstalled: this.activeVersion !== "" || (this.isSeeding && deps.imageCollectorVersion !== undefined),
           imageCollectorVersion: deps.imageCollectorVersion,
         }),
@@ -118,7 +120,7 @@ export class Updater {
     });
   }
 
-  /** Restores what was known, then connects. The host must have been recovered. */
+  /** Loads the stored state, then connects. Run recovery first. */
   async start(): Promise<void> {
     const { settings } = this.deps;
     await this.load();
@@ -193,7 +195,7 @@ export class Updater {
     }
   }
 
-  /** What the running attempt does; undefined without one. */
+  /** The running attempt's step and the time of its last progress. Undefined if no attempt is running. */
   get activity(): Activity | undefined {
     if (this.running === undefined || this.report === undefined) return undefined;
     const { status } = this.report;
@@ -285,7 +287,7 @@ export class Updater {
     }
   }
 
-  /** The installed set, as long as the disk agrees with it. */
+  /** The recorded installed package, if the active version's marker and binary still match it. */
   private async intactInstalled(): Promise<PackageMemory["installed"] | undefined> {
     const { installed } = this.memory;
     if (installed === null) return undefined;
@@ -351,7 +353,7 @@ export class Updater {
     this.report = report;
     this.activeVersion = (await this.deps.host.layout.activeVersion()) ?? "";
     if (report.from === "") {
-      // a first install changes both, and the server waits for them
+      // A first install changes the collector's UID and `collectorInstalled`, and the server waits for both.
       this.collectorUid = await readCollectorUid(this.deps.settings.supervisor.storageDir);
       this.client.update(["agentDescription"]);
     }
@@ -402,7 +404,9 @@ export class Updater {
     this.client.update(["packageStatuses"]);
   }
 
-  /** The file appears with the supervisor's first start, and changes when the server renames the collector. */
+  /**
+   * Polls the collector's UID. It appears at the supervisor's first start, and changes if the server assigns a new one.
+   */
   private async watchCollectorUid(): Promise<void> {
     const { stateReadInterval, storageDir } = this.deps.settings.supervisor;
     const { signal } = this.stopping;

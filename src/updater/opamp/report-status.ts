@@ -1,4 +1,4 @@
-/** Health and package statuses of the updater as plain data for the wire. */
+/** Builds the updater's OpAMP health and package status messages. */
 import { BRAND } from "../../domain/brand.ts";
 import { toComponentHealth, type UpdateAttempt } from "../../domain/updater/health-report.ts";
 import { boundedText } from "../../domain/updater/step-error.ts";

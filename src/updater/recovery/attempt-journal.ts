@@ -6,7 +6,10 @@ import { join } from "node:path";
 import { z } from "zod";
 import { readState, type StateFolder } from "../disk/state-file.ts";
 
-/** Strict: a key that this version does not know could change what the entry means; then the bytes on disk decide. */
+/**
+ * Strict, because an unknown key could change the entry's meaning. Such a journal counts as unreadable, and recovery
+ * goes by the files on disk.
+ */
 const Entry = z.strictObject({
   /** `swapping`: towards `version`; `rolling_back`: towards `previous`. */
   phase: z.enum(["swapping", "rolling_back"]),
@@ -18,7 +21,7 @@ const Entry = z.strictObject({
   previous: z.strictObject({ version: z.string(), binarySha256: z.string() }).nullable(),
   /** Why it is being rolled back; empty while swapping. */
   cause: z.string(),
-  /** A seed of a container's image; absent for the package of an attempt. */
+  /** Set when seeding from a container's image. Absent for an attempt. */
   source: z.literal("image").optional(),
 });
 export type JournalEntry = z.output<typeof Entry>;

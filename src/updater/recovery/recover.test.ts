@@ -70,7 +70,7 @@ async function restart(
   return { recovered, report: stored.state === "ok" ? stored.value : undefined };
 }
 
-/** Old healthy or new healthy, nothing left behind, and the attempt told. */
+/** Expects the old or the new version to run, no leftover files, and a closed attempt report. */
 async function expectConsistent(host: TestHost, report: UpdateAttempt | undefined, where: string): Promise<void> {
   expect(["0.160.0", "0.161.0"], where).toContain(host.active);
   expect(host.runs, where).toBe(host.active);
@@ -82,7 +82,7 @@ async function expectConsistent(host: TestHost, report: UpdateAttempt | undefine
     expect([report.healthy, report.error], where).toEqual([true, expect.stringContaining("interrupted")]);
 }
 
-describe("a process that dies before any of its effects [U76][U86][H1]", () => {
+describe("a crash before any one side effect [U76][U86][H1]", () => {
   it.each<[string, (host: TestHost) => void, string]>([
     ["of an update that succeeds", () => undefined, "0.161.0"],
     [
@@ -110,14 +110,14 @@ describe("a process that dies before any of its effects [U76][U86][H1]", () => {
     }
   });
 
-  it("also while it repairs [H1]", { timeout: 180_000 }, async () => {
+  it("of the recovery itself leaves a host that the next start rolls back [H1]", { timeout: 180_000 }, async () => {
     const dieAt = async (effect: number): Promise<{ host: TestHost; mortal: Mortal }> => {
       const host = new TestHost();
       const points = await runMortal(host, Number.POSITIVE_INFINITY);
       host.remove();
       const again = new TestHost();
       await runMortal(again, points.names.findIndex((name) => name.startsWith("symlink")) + 2); // activated, not started
-      again.healthOf = (version) => (version === "0.161.0" ? 503 : 200); // so that the repair has to go back
+      again.healthOf = (version) => (version === "0.161.0" ? 503 : 200); // so that the repair must roll back
       const mortal = new Mortal(effect);
       const deps = again.deps(server, authority, { files: mortal.files(), service: mortal.service(again.service()) });
       await recover({
@@ -156,7 +156,7 @@ describe("repair at start", () => {
     ...over,
   });
 
-  it("has a repair for every entry and whatever is on disk", () => {
+  it("has a repair for every combination of journal phase and version on disk", () => {
     expect(REPAIR).toEqual({
       swapping: { new: "finish", new_damaged: "roll_back", previous: "keep_previous", other: "roll_back" },
       rolling_back: { new: "roll_back", new_damaged: "roll_back", previous: "roll_back", other: "roll_back" },
@@ -175,9 +175,9 @@ describe("repair at start", () => {
 
   it.each([
     ["empty", ""],
-    ["cut", '{"phase":"swap'],
+    ["truncated", '{"phase":"swap'],
     ["full of zero bytes", "\0".repeat(200)],
-  ])("a journal that is %s is moved aside; marker and bytes decide [H17]", async (_, content) => {
+  ])("a journal that is %s is quarantined, and recovery uses the marker and the binary [H17]", async (_, content) => {
     const host = new TestHost();
     await runMortal(host, Number.POSITIVE_INFINITY);
     host.runs = undefined;
@@ -190,11 +190,11 @@ describe("repair at start", () => {
 
   it.each([
     ["empty", ""],
-    ["cut", '{"version":"0.1'],
+    ["truncated", '{"version":"0.1'],
     ["full of zero bytes", "\0".repeat(200)],
     ["of another shape", "[]"],
   ])(
-    "an attempt state that is %s: the start goes on and shows the attempt as interrupted [H17]",
+    "an attempt file that is %s does not prevent startup, and the attempt is reported as interrupted [H17]",
     async (_, content) => {
       const host = new TestHost();
       await host.state().storePackages({
@@ -229,7 +229,7 @@ describe("repair at start", () => {
 
   it.each([
     ["the journal", { journal: true, packages: false }],
-    ["the journal, not by the active version", { journal: true, packages: true }],
+    ["the journal, even if a package status exists", { journal: true, packages: true }],
     ["the marker", { journal: false, packages: true }],
   ])("a lost report of an activated version is rebuilt from %s", async (_, { journal, packages }) => {
     const host = new TestHost();
@@ -338,7 +338,7 @@ describe("repair at start", () => {
     host.remove();
   });
 
-  it("the version after a rollback survives two starts, and is the next update's rollback target [H7]", async () => {
+  it("the version that was rolled back to survives two starts, and is the next update's rollback target [H7]", async () => {
     const host = new TestHost();
     host.healthOf = (version) => (version === "0.161.0" ? 503 : 200);
     await runMortal(host, Number.POSITIVE_INFINITY);

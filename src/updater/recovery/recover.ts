@@ -82,7 +82,10 @@ export async function recover(deps: RecoverDeps): Promise<Recovered> {
   return { repair: outcome.repair, ok: false, error: outcome.error };
 }
 
-/** Whether undoing it removes only what that attempt installed, and not a version that an operator has put there. */
+/**
+ * Whether the entry is a first install that is safe to undo: the active version, if any, came from that attempt and not
+ * from an operator.
+ */
 async function isOwnFirstInstall(entry: JournalEntry, active: Active | undefined, state: State): Promise<boolean> {
   if (entry.previous !== null || entry.source === "image") return false;
   if (active === undefined) return true;
@@ -92,7 +95,7 @@ async function isOwnFirstInstall(entry: JournalEntry, active: Active | undefined
 
 /**
  * Closes a failed rollback once the previous version has become healthy, for example after an operator fixed the cause.
- * Starts and stops nothing. Returns whether it did.
+ * Starts and stops nothing. Returns whether it closed one.
  */
 export async function closeIfRepaired(deps: RecoverDeps): Promise<boolean> {
   const { host, signal } = deps;
@@ -101,7 +104,7 @@ export async function closeIfRepaired(deps: RecoverDeps): Promise<boolean> {
   const { entry } = journal;
   if ((await checkOnce(host.health.settings, host.health.deps)) !== undefined) return false;
   const active = await host.layout.active();
-  // a backup that is still there has not been restored
+  // A remaining backup means that the old configuration has not been restored.
   if (active === undefined || whatIsOnDisk(active, entry) !== "previous" || (await host.handover.appliedSha256()))
     return false;
   try {

@@ -49,7 +49,7 @@ type Repaired = { entry: JournalEntry; outcome: RepairOutcome; guessed: boolean 
 export async function reportRepair(state: State, { entry, outcome, guessed }: Repaired, clock: Clock): Promise<void> {
   const found = await state.attempt();
   if (guessed && found.state === "absent") return;
-  // a full disk may have kept the report of the attempt before
+  // After a full disk, the stored report may still be that of the previous attempt.
   const stored = found.state === "ok" && (guessed || found.value.version === entry.version) ? found.value : undefined;
   const offered = stored === undefined && guessed ? await offeredVersion(state) : undefined;
   const report =

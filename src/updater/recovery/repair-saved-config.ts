@@ -31,8 +31,8 @@ export class SavedConfigRepair {
   private moved: { to: string; because: string } | undefined;
   private putBack = false;
   /**
-   * Set if the file was empty or undecodable at the last check. A file being written looks so too, but not twice
-   * alike.
+   * The file's stamp, if it was empty or undecodable at the last check. A file that is being written also looks
+   * damaged, so it is quarantined only if the next check finds the same stamp.
    */
   private suspect: string | undefined;
 
@@ -68,7 +68,7 @@ export class SavedConfigRepair {
     if (found.state !== "empty" && found.state !== "undecodable") return this.forget();
     if (!(await this.isSettled())) return true;
     await this.moveAside(found.because);
-    if (found.state === "empty" || failed) await this.startAnew(); // on an empty one it runs, without a collector
+    if (found.state === "empty" || failed) await this.startAnew(); // an empty file starts no collector
     return true;
   }
 

@@ -1,27 +1,27 @@
 /**
- * The remote configuration that the supervisor saved. It saves the bytes before it checks them, in place, and a power cut
- * leaves them empty, cut or full of zeros. What the real one then does at its next start (observed with 0.149):
- * - a body that is no YAML mapping: it ends with "failed loading initial config", at each start, for ever;
- * - bytes that do not decode: it passes over them and runs what its own files say;
- * - no byte at all: it takes that for a configuration without content, stays up, and runs no collector.
- * Of several YAML documents it reads the first; an empty body or only comments it reads as nothing, and starts.
+ * Inspects the remote configuration that the supervisor saved. The supervisor writes it in place and before validating
+ * it, so a power failure can leave it empty, truncated or zeroed. At its next start (observed with 0.149):
+ * - If a body is not a YAML mapping, it exits with "failed loading initial config", on every start.
+ * - If the file does not decode, it ignores the file and uses its local configuration.
+ * - If the file is empty, it stays up but runs no collector.
+ * - It reads only the first of several YAML documents, and accepts a body that is empty or has only comments.
  */
 import { parseAllDocuments } from "yaml";
 import { decodeRemoteConfig } from "../../protocol/remote-config.ts";
 import { readForeignFile } from "../disk/files.ts";
 
 export const SAVED_CONFIG_FILE = "last_recv_remote_config.dat";
-/** Beside it: the instance UID and the status of that configuration. */
+/** In the same folder. Contains the collector's instance UID and the status of the saved configuration. */
 export const SUPERVISOR_STATE_FILE = "persistent_state.yaml";
 
-/** `because` follows "its saved remote configuration". */
+/** `because` completes a sentence that starts with "its saved remote configuration". */
 export type SavedConfig =
   | { state: "absent" | "usable" }
   | { state: "empty"; because: string }
   | { state: "undecodable"; because: string }
   | { state: "refused"; because: string };
 
-/** What the supervisor would meet in the file at `path`. */
+/** Classifies the saved configuration at `path` as the supervisor would find it at its next start. */
 export async function readSavedConfig(path: string): Promise<SavedConfig> {
   const bytes = await readForeignFile(path);
   if (bytes === undefined) return { state: "absent" };
@@ -38,7 +38,7 @@ export async function savedConfigProblem(path: string): Promise<string | undefin
 }
 
 export function inspectRemoteConfig(bytes: Uint8Array): SavedConfig {
-  // what a server sent is never that short: it has at least its hash
+  // A configuration from a server is never empty: it has at least a hash.
   if (bytes.byteLength === 0) return { state: "empty", because: "is empty" };
   let bodies: Uint8Array[];
   try {
@@ -59,6 +59,6 @@ function refusedBecause(body: Uint8Array): string | undefined {
     const value: unknown = first.toJS();
     return value !== null && (typeof value !== "object" || Array.isArray(value)) ? "is not a mapping" : undefined;
   } catch {
-    return "is not valid YAML"; // bad UTF-8, aliases without end: the supervisor's parser refuses them as well
+    return "is not valid YAML"; // bad UTF-8 or endless aliases, which the supervisor rejects too
   }
 }

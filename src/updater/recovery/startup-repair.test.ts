@@ -66,7 +66,7 @@ const mending = (over: Partial<StartupRepairDeps> = {}) =>
 const aside = (): string[] => readdirSync(root).filter((name) => name.startsWith("saved.dat.unreadable-"));
 
 describe("a saved configuration that the supervisor says it cannot load", () => {
-  it("is moved aside, kept and named, and the supervisor is started again", async () => {
+  it("is quarantined and named in the error, and the supervisor is restarted", async () => {
     said = SAID_UNREADABLE;
     const told = await mending().look();
     expect(aside()).toHaveLength(1);
@@ -76,7 +76,7 @@ describe("a saved configuration that the supervisor says it cannot load", () => 
     expect(logged.join()).toContain(aside()[0]);
   });
 
-  it("is moved once per attempt, and what was done stays in the error", async () => {
+  it("is quarantined once per attempt, and later errors still mention that", async () => {
     const it = mending();
     said = SAID_UNREADABLE;
     await it.look();
@@ -103,7 +103,7 @@ describe("a saved configuration that the supervisor says it cannot load", () => 
   });
 });
 
-describe("a saved configuration that was not the reason", () => {
+describe("a quarantined configuration that did not cause the failure", () => {
   it("is restored once if the supervisor fails the same way without it, and the error says so", async () => {
     const it = mending();
     said = SAID_UNREADABLE;
@@ -119,7 +119,7 @@ describe("a saved configuration that was not the reason", () => {
     expect([aside(), starts]).toEqual([[], 1]);
   });
 
-  it("stays aside when a new one came meanwhile", async () => {
+  it("stays quarantined if a new one has arrived meanwhile", async () => {
     const it = mending();
     said = SAID_UNREADABLE;
     await it.look();
@@ -133,8 +133,8 @@ describe("a saved configuration that was not the reason", () => {
 describe("a saved configuration damaged by a power cut", () => {
   const cut = USABLE.subarray(0, USABLE.byteLength >> 1);
   it.each([
-    ["no byte", Buffer.alloc(0), 1], // a supervisor takes it for one without content and runs no collector
-    ["zeros", Buffer.alloc(USABLE.byteLength), 0], // passed over: what runs may go on
+    ["no byte", Buffer.alloc(0), 1], // the supervisor reads it as empty and runs no collector
+    ["zeros", Buffer.alloc(USABLE.byteLength), 0], // the supervisor ignores it, so no restart is needed
     ["a half", cut, 0],
     ["a half, then zeros", Buffer.concat([cut, Buffer.alloc(USABLE.byteLength - cut.byteLength)]), 0],
   ])(
@@ -231,7 +231,7 @@ describe.skipIf(process.platform !== "linux")("a collector on the ports", () => 
     return child;
   }
 
-  it("of this installation that no supervisor owns is ended, and the supervisor started again", async () => {
+  it("of this installation that no supervisor owns is stopped, and the supervisor is restarted", async () => {
     const orphan = await listening(join(root, "versions", "1.0.0"));
     const stranger = await listening(join(root, "elsewhere"));
     const gone = once(orphan, "exit");
@@ -270,7 +270,7 @@ describe("an unknown process on a port that is reported as in use", () => {
       4317,
       () => writeFileSync(join(root, "agent.log"), "listen tcp 0.0.0.0:4317: bind: address already in use\n"),
     ],
-  ])("%s is named and not touched", async (_, port, say) => {
+  ])("%s is named in the error and left running", async (_, port, say) => {
     say();
     expect(await mending(holds(port)).look()).toEqual(mentioning(port, 7, "nginx"));
     expect(starts).toBe(0);

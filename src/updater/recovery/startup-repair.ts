@@ -14,7 +14,7 @@ import type { Log, ServiceManager } from "../host/service.ts";
 import { SavedConfigRepair } from "./repair-saved-config.ts";
 
 export type StartupRepair = {
-  /** A new attempt: each repair is due once more. */
+  /** Call when an attempt starts. Allows each repair once more. */
   begin: () => void;
   /** Call while the host is unhealthy. Returns a note for the attempt's error. Never throws. */
   look: () => Promise<string | undefined>;
@@ -28,7 +28,7 @@ export type StartupRepairDeps = {
   service: Pick<ServiceManager, "saidSinceStart" | "supervisorPid" | "hasFailed" | "start" | "stop">;
   /** The supervisor's copy of its last remote configuration. */
   savedConfig: string;
-  /** The collector's own log, written anew at each of its starts. */
+  /** The collector's own log, which is rewritten at each of its starts. */
   agentLog: string;
   isCollector: (it: HostProcess) => boolean;
   files: Pick<Files, "rename">;
@@ -66,7 +66,7 @@ export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
   async function mendAtRest(): Promise<boolean> {
     const failed = await service.hasFailed();
     const pid = failed ? undefined : ((await service.supervisorPid()) ?? "unknown");
-    if (pid !== undefined && pid === seen) saved.begin(); // the same one as before: it did start
+    if (pid !== undefined && pid === seen) saved.begin(); // same PID as last time, so the supervisor did start
     seen = pid;
     // a running supervisor's output may contain errors that were already repaired
     const said = failed ? await service.saidSinceStart() : "";
@@ -100,7 +100,7 @@ export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
 
 /** Collectors of this installation that listen and are not the running supervisor's. */
 async function orphansOf({ service, isCollector, holders, list = listProcesses }: StartupRepairDeps) {
-  const all = await list(); // before the pid: a supervisor that starts meanwhile is not in it, nor is its collector
+  const all = await list(); // list first, so that a collector that starts meanwhile is not taken for an orphan
   const supervisor = await service.supervisorPid();
   const owned = new Set(supervisor === undefined ? [] : treeOf(all, supervisor).map(({ pid }) => pid));
   const unowned = all.filter((it) => isCollector(it) && !owned.has(it.pid));

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { virtualClock } from "../../../test/support/worlds/updater-host.ts";
 import { watchSupervisor } from "./watch-supervisor.ts";
 
-/** Seconds after the start at which it looked, until `seconds` have passed. */
+/** Runs the watch for `seconds`. Returns the time of each check, in seconds since the start. */
 async function looksWithin(seconds: number, isWrong: (second: number) => boolean): Promise<number[]> {
   const clock = virtualClock();
   const end = new AbortController();

@@ -10,7 +10,7 @@ type Server = UpdaterSettings["server"];
 type TlsKey = "caFile" | "certFile" | "keyFile";
 export type CredentialProblem = { path: readonly string[]; message: string };
 
-/** The token as it is now, or "" without one. Throws when its file cannot be read. */
+/** Reads the current token, or "" if none is configured. Throws when its file cannot be read. */
 export const readToken = ({ token, tokenFile }: Server): string =>
   tokenFile === undefined ? (token ?? "").trim() : decodeSecret(readFileSync(tokenFile));
 
@@ -27,7 +27,10 @@ export function readTls({ tls }: Server): Record<"ca" | "cert" | "key", Buffer |
   return { ca: read("caFile"), cert: read("certFile"), key: read("keyFile") };
 }
 
-/** Content with which no connection can succeed. Files that cannot be read are reported elsewhere. */
+/**
+ * Finds a token or TLS file whose content would make every connection fail. Files that cannot be read are reported
+ * elsewhere.
+ */
 export function credentialProblems(server: Server): CredentialProblem[] {
   const pemOf = (key: TlsKey) => {
     const file = server.tls?.[key];

@@ -8,12 +8,12 @@ import { requireAdministrator, startTask, startTypeCommand } from "./windows-ser
 
 export type ServiceRequest = {
   settings: UpdaterSettings;
-  /** Absolute. */
+  /** An absolute path. */
   configFile: string;
   /** How this program is started. */
   program: readonly string[];
   dryRun: boolean;
-  /** Below this folder instead of `/`: for images that are made elsewhere. */
+  /** A prefix for all written paths, for building an image on another machine. */
   root: string;
   say: (line: string) => void;
 };

@@ -14,7 +14,7 @@ export type NamedFileWarning = { path: readonly string[]; message: string };
 
 const NO_START = "the updater cannot start without it";
 
-/** Read by the updater itself, with what happens when one cannot be read. */
+/** The settings that name a file that the updater reads, each with the consequence if it is unreadable. */
 const READ: readonly (readonly [path: string, consequence: string])[] = [
   ["server.tokenFile", NO_START],
   ["server.tls.caFile", NO_START],
@@ -25,7 +25,7 @@ const READ: readonly (readonly [path: string, consequence: string])[] = [
   ["container.fallbackConfigFile", "a new container has no pipelines while the server is unreachable"],
 ];
 
-/** In the order of the file's sections; texts name the path, never a content. */
+/** The warnings name a file's path, never its content. */
 export async function namedFileWarnings(settings: UpdaterSettings): Promise<NamedFileWarning[]> {
   const found: NamedFileWarning[] = [];
   for (const [setting, consequence] of READ) {
@@ -49,7 +49,8 @@ async function tokenWarnings({ server: { tokenFile } }: UpdaterSettings): Promis
   const texts = await tokenFileWarnings(path.join("."), tokenFile);
   const messages = texts.map((text) => text.replace(`${path.join(".")}: `, ""));
   const token = await readSecretText(tokenFile).catch(() => "");
-  const problem = headerProblem(token) === undefined ? tokenProblem(token) : undefined; // the others are errors
+  // A token that is invalid in a header is reported elsewhere, as an error.
+  const problem = headerProblem(token) === undefined ? tokenProblem(token) : undefined;
   if (token === "") messages.push(`${tokenFile} is empty; the server rejects connections without a token`);
   else if (problem !== undefined) messages.push(`${tokenFile} ${problem}`);
   return messages.map((message) => ({ path, message }));

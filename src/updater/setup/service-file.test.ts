@@ -36,7 +36,7 @@ const asChild = () => settingsOf({ manager: "process", command: ["/bin/true"] })
 const absent = spawnSync("systemd-analyze", ["--version"]).error !== undefined;
 if (absent) console.warn("skipped: judging units needs systemd-analyze");
 
-/** What systemd says of a unit of ours, with its supervisor beside it. */
+/** The output of `systemd-analyze verify` for the updater's unit and the supervisor's unit with its drop-ins. */
 function judged(settings: UpdaterSettings): string {
   const folder = mkdtempSync(join(root, "units-"));
   const dropIn = supervisorDropIn(settings);
@@ -55,7 +55,7 @@ function judged(settings: UpdaterSettings): string {
   const { stdout, stderr } = spawnSync("systemd-analyze", ["verify", unit, join(folder, "opampsupervisor.service")], {
     encoding: "utf8",
   });
-  // units of the machine that runs the test are none of ours
+  // Ignore messages about the test machine's own units.
   return `${stdout}${stderr}`
     .split("\n")
     .filter((line) => line.includes(folder) || /myriarch|opampsupervisor/.test(line))
@@ -63,7 +63,7 @@ function judged(settings: UpdaterSettings): string {
 }
 
 describe("the systemd unit", () => {
-  it.skipIf(absent)("is one that systemd understands, for both ways of running the supervisor", () => {
+  it.skipIf(absent)("passes systemd-analyze verify, with manager systemd and with manager process", () => {
     expect(judged(asService())).toBe("");
     expect(judged(asChild())).toBe("");
   });
@@ -113,7 +113,7 @@ describe("the files in deploy/systemd", () => {
     supervisor: { ...asService().supervisor, storageDir: "/var/lib/opampsupervisor" },
   });
 
-  it("are what install-service writes on the host of deploy/systemd/README.md, for whoever makes packages or images", async () => {
+  it("match what install-service writes for the host in deploy/systemd/README.md", async () => {
     const { text } = systemdUnit(settings(), ["/usr/local/bin/myriarch-updater"], "/etc/myriarch/updater.yaml");
     await expect(text).toMatchFileSnapshot(deploy("myriarch-updater.service"));
     await expect(supervisorDropIn(settings())?.text).toMatchFileSnapshot(

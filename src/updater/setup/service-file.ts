@@ -10,12 +10,12 @@ export const UNIT_FOLDER = "/etc/systemd/system";
 export const SERVICE = "myriarch-updater";
 export const PROXY_FILE = "/etc/myriarch/proxy.env";
 
-/** What `systemctl` and the end of leftovers may take on top of a stop or start. */
+/** Extra seconds per stop or start, for `systemctl` and for stopping leftover processes. */
 const MANAGER_S = 30;
 
 /**
- * One swap and its rollback: two stops, two starts, two health waits, and a minute. systemd must not interrupt a
- * stop or a start of the updater within that time; a start may be recovering from a kill.
+ * The time for one swap and its rollback: two stops, two starts, two health waits, and a minute. systemd must not
+ * interrupt a stop or a start of the updater within that time; a start may be recovering from a kill.
  */
 export const wholeUpdateSeconds = ({ update, supervisor }: UpdaterSettings): number =>
   2 * Math.ceil(update.healthTimeout / 1_000) + 4 * (Math.ceil(supervisor.stopTimeout / 1_000) + MANAGER_S) + 60;
@@ -33,7 +33,7 @@ export function systemdUnit(settings: UpdaterSettings, program: readonly string[
   const command = commandLine([...program, "run", "--config", configFile]);
   const { supervisor, stateDir, installDir } = settings;
   const isParent = supervisor.manager === "process";
-  // the supervisor's storage too: a saved configuration that it cannot read is moved aside there; it need not exist yet
+  // The updater also writes to the supervisor's storage, as for a quarantine. With `-`, that folder may be missing.
   const writable = [quoted(stateDir), quoted(installDir), quoted(`-${supervisor.storageDir}`)].join(" ");
   const seconds = wholeUpdateSeconds(settings);
   const text = `# Written by "myriarch-updater install-service"; put your changes in a drop-in (systemctl edit ${SERVICE}).
@@ -76,7 +76,7 @@ WantedBy=multi-user.target
   return { path: `${UNIT_FOLDER}/${SERVICE}.service`, text };
 }
 
-/** For every way of running the supervisor. */
+/** Hardening options that apply with every `supervisor.manager`. */
 const ALWAYS = `PrivateTmp=true
 ProtectKernelTunables=true
 ProtectKernelModules=true
@@ -161,7 +161,7 @@ ExecCondition=+/bin/sh -c '"$$@"; test $$? -ne ${NO_COLLECTOR}' myriarch-prepare
 export const dropInFolder = (service: string): string =>
   `${UNIT_FOLDER}/${service.replace(/\.service$/, "")}.service.d`;
 
-/** Only in commands is a dollar sign a variable. */
+/** Also escapes `$`, which systemd expands only in command lines. */
 const commandLine = (words: readonly string[]): string =>
   words.map((word) => quoted(word).replaceAll("$", "$$$$")).join(" ");
 
@@ -207,6 +207,6 @@ export function windowsTask(program: readonly string[], configFile: string, stat
 const xml = (text: string): string =>
   text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 
-/** As unit files quote words; a percent sign would be a specifier. */
+/** Quotes a word for a unit file, and escapes `%`, which would start a specifier. */
 const quoted = (word: string): string =>
   /^[A-Za-z0-9_./:@=-]+$/.test(word) ? word : `"${word.replaceAll(/[\\"]/g, "\\$&").replaceAll("%", "%%")}"`;

@@ -4,7 +4,7 @@ import type { UpdaterSettings } from "../config.ts";
 
 export const ROOT_FILE_SETTING = ["update", "trustedRootFile"];
 
-/** Empty when no file is named, or nothing is wrong with it. Each text names the setting and the path. */
+/** Empty if no root file is in use, or nothing is wrong with it. Each warning names the setting and the path. */
 export async function rootFileWarnings({ update }: UpdaterSettings, nowMs: number = Date.now()): Promise<string[]> {
   if (update.trustedRootFile === "" || update.publicKeys !== undefined) return [];
   const warning = await oldRootWarning(update.trustedRootFile, nowMs);
