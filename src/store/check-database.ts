@@ -5,7 +5,7 @@ import { failure } from "../domain/errors.ts";
 import { withConnection } from "./connections.ts";
 
 const OLDEST_MAJOR = 14;
-/** Other clients of a busy pooler can hide the sharing from one round. */
+/** How often to probe for shared sessions. On a busy pooler, a single probe can miss them. */
 const ROUNDS = 5;
 
 /** Returns the server's version. Fails with `database_unsupported`, or with the driver's error if it cannot connect. */
@@ -36,7 +36,10 @@ function refuse(because: string): never {
   throw failure("database_unsupported", { because });
 }
 
-/** A pooler that reuses the last session gives both clients the same one. One that rotates gives a client several. */
+/**
+ * Detects both kinds of pooler: one that gives two clients the same session, and one that moves a client between
+ * sessions.
+ */
 async function sharesSessions(first: pg.Client, second: pg.Client): Promise<boolean> {
   const pidOf = async (client: pg.Client): Promise<number | undefined> =>
     (await client.query<{ pid: number }>("select pg_backend_pid() as pid")).rows[0]?.pid;

@@ -14,7 +14,7 @@ export type WatchTimings = {
 };
 export const WATCH_TIMINGS: WatchTimings = { everyMs: 4_000, idleMs: 15_000 };
 
-/** A server that swallows packets must not let a request hang forever. */
+/** A server that silently drops packets must not let a request hang forever. */
 const CONNECT_MS = 10_000;
 /** Without a delay, the kernel's default applies: two hours. */
 const KEEPALIVE_MS = 15_000;
@@ -57,27 +57,30 @@ type Watched = {
   client: pg.Client;
   name: string;
   isInUse: () => boolean;
-  /** As of the last tick. */
+  /** The socket's byte count at the last tick. */
   bytesRead: number;
   wasInUse: boolean;
-  /** For how many ticks in a row it has waited for an answer in silence. */
+  /** The number of consecutive ticks for which a statement was pending and no data arrived. */
   unanswered: number;
 };
 type Session = { name: string; pid: number; isIdle: boolean };
 
 const socketOf = (client: pg.Client): Socket => client.connection.stream as Socket;
-/** It has sent a whole statement and has no complete answer yet. */
+/** Whether the client has finished sending a statement and still waits for the complete response. */
 const awaitsAnswer = (client: pg.Client): boolean =>
   (client as { readyForQuery?: boolean }).readyForQuery === false && socketOf(client).writableLength === 0;
 
-/** Its timer runs only while it watches a connection. An ended connection fails with SQLSTATE 08006, as after a reset. */
+/**
+ * The watchdog's timer runs only while there are connections to watch. A connection that the watchdog ends fails with
+ * SQLSTATE 08006, as after a reset.
+ */
 export function createWatchdog(url: string, timings: WatchTimings = WATCH_TIMINGS): Watchdog {
   const { everyMs } = timings;
   const watched = new Set<Watched>();
   let isRunning = false;
   const tick = async (): Promise<void> => {
     const silent = [...watched].filter(noteSilence);
-    // No answer is no evidence: the database may be busy or still failing over.
+    // A failed probe proves nothing: the database may be busy or still failing over.
     if (silent.length > 0) await endDead(url, [...watched], timings.idleMs).catch(() => undefined);
     isRunning = watched.size > 0;
     if (isRunning) setTimeout(() => void tick(), everyMs).unref();

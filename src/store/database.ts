@@ -12,14 +12,20 @@ import { prepareStatements } from "./preparing-client.ts";
 export type Db = pg.Pool | pg.PoolClient;
 export type Pool = pg.Pool;
 
-// bigint columns hold nanoseconds and counters: keep every digit.
+// bigint columns contain nanoseconds and counters, which would lose precision as numbers.
 pg.types.setTypeParser(pg.types.builtins.INT8, (text) => BigInt(text));
 
 const READ_ONLY_TRANSACTION = "25006";
-/** A new connection plans every statement anew. An old one may be full of prepared statements that are no longer used. */
+/**
+ * Connections are long-lived, because a new one must plan every statement again. They still expire, because unused
+ * prepared statements accumulate.
+ */
 const LIFETIMES = { idleTimeoutMillis: 60_000, maxLifetimeSeconds: 3_600 };
 
-/** Opens a pool. A client that loses its server, even silently, is dropped and replaced; `onError` sees why for idle ones. */
+/**
+ * Opens a pool. A client that loses its server, even silently, is dropped and replaced; `onError` gets the errors of
+ * idle clients.
+ */
 export function openPool(url: string, onError: (error: Error) => void, max = 10, timings?: WatchTimings): Pool {
   const config = connectionConfig(url, "myriarch");
   const watchdog = createWatchdog(url, timings);
@@ -35,7 +41,7 @@ export function openPool(url: string, onError: (error: Error) => void, max = 10,
   }
   const onConnect = async (client: pg.ClientBase): Promise<void> => {
     inUse.add(client);
-    // JIT compiles for longer than our statements run. PgBouncer refuses it as a startup parameter, but passes SET.
+    // JIT compilation takes longer than our statements. PgBouncer rejects `jit` as a startup parameter, but allows SET.
     await client.query("set jit = off");
   };
   // oxlint-disable-next-line typescript/no-misused-promises -- the pool awaits the hook, although its type says void
@@ -52,15 +58,15 @@ type Work<T> = (tx: pg.PoolClient) => Promise<T>;
 export const transaction = <T>(pool: Pool, work: Work<T>): Promise<T> => runTransaction(pool, "begin", work);
 
 /**
- * A transaction whose statements all find their rows by key. PostgreSQL would scan a whole table for a few hundred keys,
- * and would then also lock the rows in the table's order instead of the keys'.
+ * A transaction whose statements all find their rows by key. It forces index lookups. Otherwise PostgreSQL would scan
+ * the entire table for a few hundred keys, and would then also lock the rows in the table's order instead of the keys'.
  */
 export const keyedTransaction = <T>(pool: Pool, work: Work<T>): Promise<T> => runTransaction(pool, BEGIN_KEYED, work);
 const BEGIN_KEYED = `begin; ${["seqscan", "hashjoin", "mergejoin"].map((it) => `set local enable_${it} = off`).join("; ")}`;
 
 /**
- * A transaction for a few hosts of a large rollout, with plain index scans and any join. A bitmap scan would read the index
- * entries of old row versions again each time, where a plain scan retires them.
+ * A transaction for a few hosts of a large rollout, with plain index scans and any join. A bitmap scan would read the
+ * index entries of old row versions again each time, whereas a plain index scan marks them as dead.
  */
 export const indexTransaction = <T>(pool: Pool, work: Work<T>): Promise<T> =>
   runTransaction(pool, "begin; set local enable_seqscan = off; set local enable_bitmapscan = off", work);

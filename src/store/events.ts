@@ -10,14 +10,14 @@ export type StoredEvent = { position: Position; at: Date; topic: string; data: R
 export type Position = { tx: bigint; id: bigint };
 
 export const EVENTS_KEPT_MS = 600_000;
-/** Read at once; more follow in the next read. */
+/** The maximum number of events in one read. */
 const BATCH = 500;
 
-/** Appends one event and wakes the readers when the caller's transaction commits. `data` never holds a secret. */
+/** Appends one event and wakes the readers when the caller's transaction commits. `data` must not contain secrets. */
 export const appendEvent = (db: Db, topic: string, data: Record<string, unknown>): Promise<void> =>
   appendEvents(db, [{ topic, data }]);
 
-/** Appends these in their order, as `appendEvent` does each. */
+/** Like `appendEvent`, for several events. Keeps their order. */
 export async function appendEvents(
   db: Db,
   events: readonly { topic: string; data: Record<string, unknown> }[],
@@ -32,14 +32,14 @@ export async function appendEvents(
 type Row = { tx: string; id: bigint; at: Date; topic: string; data: Record<string, unknown> };
 
 /**
- * The events after `position`, oldest first. `more` says to read again at once; `waiting` that rows exist which an older
- * open transaction still holds back.
+ * The events after `position`, oldest first. `more`: the batch was full, so read again. `waiting`: further events
+ * exist, but are not readable until an older transaction ends.
  */
 export async function eventsAfter(
   db: Db,
   position: Position,
 ): Promise<{ events: StoredEvent[]; more: boolean; waiting: boolean }> {
-  // events.tx: the column of the answer is text, and '999' sorts after '1000'
+  // Sort by events.tx, because the output column tx is text, in which '999' sorts after '1000'.
   const { rows } = await db.query<Row & { final: boolean }>(
     `select tx::text, id, at, topic, data, tx < pg_snapshot_xmin(pg_current_snapshot()) as final
        from events where (tx, id) > ($1::xid8, $2) order by events.tx, id limit $3`,
@@ -59,7 +59,7 @@ export async function newestPosition(db: Db): Promise<Position> {
   return row === undefined ? { tx: 0n, id: 0n } : { tx: BigInt(row.tx), id: row.id };
 }
 
-/** Whether one can resume after `position`: its own event is still kept, so nothing after it was pruned. */
+/** Whether a client can resume after `position`. If that event still exists, no later event was pruned. */
 export async function isKept(db: Db, position: Position): Promise<boolean> {
   const { rowCount } = await db.query("select 1 from events where tx = $1::xid8 and id = $2", [
     position.tx.toString(),

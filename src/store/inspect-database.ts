@@ -1,4 +1,4 @@
-/** Read-only questions of `myriarchd doctor`. They work on an empty database too. */
+/** Read-only queries for `myriarchd doctor`. They work on an empty database too. */
 import { randomUUID } from "node:crypto";
 import { on } from "node:events";
 import type pg from "pg";
@@ -26,7 +26,10 @@ export async function readAccess(client: pg.Client): Promise<Access> {
   return rows[0];
 }
 
-/** Resolves once one connection has heard another's notification. No server listens on that channel. */
+/**
+ * Tests LISTEN and NOTIFY: resolves when one connection receives a notification from another. No server listens on that
+ * channel.
+ */
 export const hearNotification = (url: string, signal: AbortSignal): Promise<void> =>
   inspecting(url, async (listener) => {
     const sent = randomUUID();

@@ -10,11 +10,11 @@ it.each([
   [String.raw`a path C:\ud800 and \u0000`, String.raw`a path C:\ud800 and \u0000`],
   ["\\\0", "\\\uFFFD"],
   ["line\nbreak\t\u0001", "line\nbreak\t\u0001"],
-])("what jsonb refuses is replaced, nothing else: %j", (text, stored) => {
+])("replaces only the characters that jsonb rejects in %j", (text, stored) => {
   expect(JSON.parse(jsonb({ [text]: [text] }))).toEqual({ [stored]: [stored] });
 });
 
-it("leaves no character that jsonb refuses, and all that it takes", () => {
+it("replaces NUL and unpaired surrogates in any string, and keeps all other characters", () => {
   const part = fc.constantFrom("\0", "\\", "u0000", "ud800", "\ud83d", "\ude00", "\u{1F600}", '"', "x");
   fc.assert(
     fc.property(fc.array(part), (parts) => {

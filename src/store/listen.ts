@@ -8,7 +8,7 @@ import { connectionConfig, createWatchdog, WATCH_TIMINGS, type WatchTimings } fr
 import type { Db } from "./database.ts";
 
 export type Listener = {
-  /** Names this process in rows. Others see by its connection whether it lives (`isListening`). */
+  /** Identifies this process in database rows. Other processes use `isListening` to check whether it is alive. */
   id: string;
   /** Calls `wake` for each notification on `channel`, and once after each reconnect (payload undefined). */
   on(channel: string, wake: (payload: string | undefined) => void): () => void;
@@ -23,13 +23,13 @@ const RECONNECT_MS = 500;
 const NAME = "myriarch-listen";
 
 /**
- * SQL: whether the process that the text `id` names listens now. PostgreSQL ends its connection in the moment in which the
- * process dies, so this tells a killed process from one whose rows are merely a little old.
+ * SQL: whether the process with this ID has a listening connection. PostgreSQL ends the connection as soon as the
+ * process dies, which distinguishes a killed process from one whose rows are only slightly stale.
  */
 export const isListening = (id: string): string =>
   `exists (select from pg_stat_activity where datname = current_database() and application_name = '${NAME} ' || ${id})`;
 
-/** How many processes beside the one named `id` listen to this database. */
+/** Counts the processes other than `id` that listen to this database. */
 export async function countOtherListeners(db: Db, id: string): Promise<number> {
   const { rowCount } = await db.query(
     "select from pg_stat_activity where datname = current_database() and application_name like $1 and application_name <> $2",
@@ -92,8 +92,8 @@ async function listenAs(id: string, options: Options): Promise<Listener> {
 type Hearing = { heard: (channel: string, payload: string) => void; lost: () => void };
 
 /**
- * Resolves once it listens. `lost` is called when it ends after that, and not when it fails before: a client that fails to
- * connect ends too, and two retries for each failure would double for ever.
+ * Resolves once the client is listening. `lost` is called only if the connection ends after that. A client that fails
+ * to connect also emits `end`, and two retries per failure would grow exponentially.
  */
 async function openClient(id: string, options: Options, { heard, lost }: Hearing) {
   const { url, channels, onError, timings = WATCH_TIMINGS } = options;
@@ -122,7 +122,7 @@ async function openClient(id: string, options: Options, { heard, lost }: Hearing
   return client;
 }
 
-/** A healthy connection is then never silent, so the watchdog can tell it from a dead one. */
+/** Keeps a healthy connection from being silent, so that the watchdog can distinguish it from a dead one. */
 function keepPinging(client: pg.Client, everyMs: number): void {
   const ping = (): void =>
     void client.query("").then(

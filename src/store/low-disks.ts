@@ -8,7 +8,7 @@ type Reader = Pick<Db, "query">;
 
 const IS_CURRENT = "checked_at > now() - interval '90 s'";
 
-/** Notifies once a day for each disk. */
+/** Records nearly full disks, and sends at most one notification a day for each. */
 export const noteLowDisks = (pool: Pool, disks: readonly MachineDisk[], now: Date): Promise<void> =>
   transaction(pool, async (tx) => {
     await tx.query("delete from low_disks where checked_at < now() - interval '1 day'");
@@ -30,7 +30,7 @@ export async function readLowDisks(db: Reader): Promise<MachineDisk[]> {
   return rows;
 }
 
-/** As of the last replication. */
+/** The free space on depot disks, as of the last replication run. */
 export async function readDepotDisks(db: Reader): Promise<MachineDisk[]> {
   const { rows } = await db.query<MachineDisk>(
     `select node_id as machine, d.* from depots, jsonb_to_recordset(disks) as d(path text, "freeBytes" float8)

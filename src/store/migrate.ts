@@ -6,18 +6,18 @@ import { failure } from "../domain/errors.ts";
 import { transaction, type Pool } from "./database.ts";
 
 const FOLDER = fileURLToPath(new URL("./migrations/", import.meta.url));
-/** Any process of any replica that migrates takes this lock first. */
+/** The advisory lock that serializes migrations across processes and replicas. */
 const LOCK = 7_319_042;
 /**
  * Every release so far, oldest first, this one last. Patch releases remove nothing from the schema and do not count.
- * Release 0.2 (migrations up to 0075) shipped as the first of this list. With a place of its own, it would find the
- * schema of 0.3 two releases ahead, and refuse to start on it.
+ * Release 0.2 (migrations up to 0075) shipped as the first of this list. If it had its own entry, it would see the
+ * schema of 0.3 as two releases ahead, and refuse to start.
  */
 export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3", "0.4"];
 
 /**
- * Brings the schema up to this release. Afterwards every migration file is applied; concurrent callers wait. Fails with
- * `schema_too_new`, changing nothing, when a release after the next one has migrated it: that may have removed what we read.
+ * Applies all pending migrations. Concurrent callers wait. Fails with `schema_too_new`, and changes nothing, if the
+ * schema is two or more releases ahead, because it may then lack columns that this release reads.
  */
 export async function migrate(pool: Pool, folder = FOLDER, release = RELEASES.length): Promise<{ applied: string[] }> {
   return transaction(pool, async (tx) => {
@@ -45,7 +45,7 @@ export async function pendingMigrations(db: ClientBase, folder = FOLDER, release
   return files.filter((name) => !done.has(name));
 }
 
-/** Read through JSON, because the column itself comes with a migration. */
+/** Reads the `release` column through JSON, because it does not exist until a migration adds it. */
 async function newestRelease(tx: ClientBase): Promise<number> {
   const { rows } = await tx.query<{ release: number | null }>(
     "select max((to_jsonb(m)->>'release')::int) as release from migrations m",

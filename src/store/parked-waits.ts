@@ -1,4 +1,4 @@
-/** What release 0.3.0 left in `parked_waits`. Nothing else uses that table. */
+/** Reads and deletes the rows that release 0.3.0 left in `parked_waits`. Nothing else uses that table. */
 import type { Db } from "./database.ts";
 
 export async function readParkedWorkflows(db: Db): Promise<string[]> {

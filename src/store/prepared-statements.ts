@@ -4,20 +4,32 @@
  * made while the table was small, so plans expire after half a minute, after a slow statement, and whenever this process has doubled a table.
  */
 
-/** Per connection. Each one takes memory in its PostgreSQL backend. Further ones run unnamed until the pool replaces the connection. */
+/**
+ * The limit of prepared statements per connection, since each takes memory in its PostgreSQL backend. Further
+ * statements run unnamed until the pool replaces the connection.
+ */
 export const MAX_PREPARED = 300;
-/** Per pool and per connection. Some statements are built from filters, so their texts are not a fixed set. */
+/**
+ * The limit of remembered statement texts, per pool and per connection. Some statements are built from filters, so
+ * their texts are not a fixed set.
+ */
 const MAX_KNOWN = 2_000;
 export const PLAN_LIFE_MS = 30_000;
 const UNNAMED_MS = 5_000;
 /** Planning is a small part of a statement that takes this long, and a generic plan may be the cause. */
 const SLOW_MS = 100;
-/** Under overload every statement is slow, and planning them all again would add to the load. */
+/**
+ * A slow statement must also exceed this multiple of the average duration. Under overload every statement is slow, and
+ * replanning them all would add to the load.
+ */
 const TIMES_USUAL = 10;
 const AVERAGED_STATEMENTS = 100;
-/** A generic plan assumes about ten rows in an array parameter. */
+/**
+ * A statement with more input rows than this runs unnamed, because a generic plan assumes about ten rows in an array
+ * parameter.
+ */
 const MANY_ROWS = 200;
-/** Rows also come as one JSON or array text, with at least a UUID each. */
+/** Estimates the rows in a JSON or array text parameter. Each row contains at least a UUID. */
 const CHARS_PER_ROW = 40;
 /** No plan is slow on a table that is this small. */
 const FEW_ROWS = 32;
@@ -26,7 +38,7 @@ const INVALID_STATEMENT: ReadonlySet<unknown> = new Set(["0A000", "26000"]);
 
 type Statement = {
   inserts: boolean;
-  /** Until then it runs unnamed, so each execution gets its own plan. */
+  /** Until this time the statement runs unnamed, so each execution gets its own plan. */
   unnamedUntilMs: number;
   inserted: number;
   replanAfter: number;
@@ -34,7 +46,7 @@ type Statement = {
 
 /** What the connections of one pool have learned about statements. */
 export class PoolStatements {
-  /** Grows when all plans must be made again. */
+  /** Incremented when all cached plans must be discarded. */
   generation = 0;
   private usualMs = 0;
   private readonly known = new Map<string, Statement>();
@@ -118,8 +130,8 @@ export class SessionStatements {
 }
 
 /**
- * One plannable statement whose result has no `*`. When another replica's migration adds a column, a prepared `*` fails
- * with "cached plan must not change result type".
+ * Whether `text` is a single plannable statement without `*` in its result columns. When another replica's migration
+ * adds a column, a prepared `*` fails with "cached plan must not change result type".
  */
 export function isPreparable(text: string): boolean {
   if (!/^\s*(select|with|insert|update|delete)\b/.test(text) || /;\s*\S/.test(withoutLiterals(text))) return false;

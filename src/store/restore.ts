@@ -36,7 +36,7 @@ export async function readRestoreHolds(db: Db): Promise<Holds> {
   return hold === null ? {} : { operator: forEveryFleet(hold) };
 }
 
-/** The holds that new rollouts begin with, for each fleet that has a host ahead of the database. */
+/** The initial holds of new rollouts, for each fleet in which a host reports a newer state than the database has. */
 export async function readSuspectHolds(db: Db, now: Date): Promise<Map<string, Holds>> {
   const { rows } = await db.query<{ fleet: string; detail: string }>(SUSPECT_FLEETS);
   return new Map(rows.map(({ fleet, detail }) => [fleet, { operator: holdOf(suspectedReason(detail), now) }]));
@@ -50,8 +50,8 @@ export async function readCatchUpHolds(db: Db, fleet: string, now: Date): Promis
 }
 
 /**
- * Makes restored rows safe to run on, in one transaction; safe to repeat. `depotGeneration`: the highest that a depot has.
- * Returns the open rollouts, all paused now.
+ * Prepares a restored database for use, in one transaction. Safe to repeat. `depotGeneration` is the highest generation
+ * on any depot. Returns the open rollouts, which are now all paused.
  */
 export async function beginRestore(pool: Pool, depotGeneration: number, now: Date): Promise<string[]> {
   return transaction(pool, async (tx) => {
@@ -65,7 +65,10 @@ export async function beginRestore(pool: Pool, depotGeneration: number, now: Dat
   });
 }
 
-/** Holds everything after a restore that nobody announced, unless it is held already. Servers may be running. */
+/**
+ * Pauses the installation after an unannounced restore was detected, unless it is paused already. Servers may be
+ * running.
+ */
 export async function pauseInstallation(tx: Db, evidence: string, now: Date): Promise<void> {
   await tx.query("select from restore_check for update");
   if ((await readRestoreHolds(tx)).operator !== undefined) return;
@@ -100,7 +103,7 @@ async function reportDetected(tx: Db, data: { fleet: string | null; evidence: st
 async function pauseEverything(tx: Db, hold: HoldEntry, now: Date): Promise<string[]> {
   await dropCheck(tx);
   await lockSending(tx);
-  // A plan that is under way ends first, and the next one sees the hold.
+  // Lock the fleets, so that a running plan finishes first and the next one sees the hold.
   await tx.query("select from fleets order by name for update");
   await forgetSent(tx, null, now);
   await tx.query("update installation set restore_hold = $1", [jsonb(hold)]);
@@ -110,7 +113,7 @@ async function pauseEverything(tx: Db, hold: HoldEntry, now: Date): Promise<stri
   return pause(tx, { fleet: null, withCatchUp: true }, forEveryFleet(hold), now);
 }
 
-/** `fleet` null: in all fleets. */
+/** Forgets the offers and configurations that were sent to a fleet's hosts, or to all hosts if `fleet` is null. */
 async function forgetSent(tx: Db, fleet: string | null, now: Date): Promise<void> {
   await tx.query(`select from rollouts r where ${inFleet("r")} and finished_at is null order by fleet, n for update`, [
     fleet,
@@ -130,7 +133,10 @@ async function forgetSent(tx: Db, fleet: string | null, now: Date): Promise<void
 
 const inFleet = (alias: string): string => `($1::text is null or ${alias}.fleet = $1)`;
 
-/** Keeps a user's own pause. A catch-up that has ended gets the hold too, because it is opened again with its holds. */
+/**
+ * Pauses open rollouts, without overwriting a user's own pause. A finished catch-up is paused too, because it keeps its
+ * holds when it is reopened.
+ */
 async function pause(
   tx: Db,
   { fleet, withCatchUp }: { fleet: string | null; withCatchUp: boolean },
@@ -149,7 +155,10 @@ async function pause(
   return rows.map(nameOf);
 }
 
-/** A sent offer passes a pause, and its deadline has long expired. Its attempt returns to pending. */
+/**
+ * Closes open offers and returns their attempts to pending. A pause would not stop an offer that was already sent, and
+ * its deadline has long expired.
+ */
 async function forgetInFlight(tx: Db, fleet: string | null, now: Date): Promise<void> {
   await tx.query(
     `update offers o set closed_at = $2, close_reason = 'restored' where ${inFleet("o")} and closed_at is null`,
@@ -197,7 +206,8 @@ export async function forgottenArtifacts(db: Db): Promise<ArtifactRef[]> {
  */
 export async function finishRestore(pool: Pool, now: Date, hasGit = true): Promise<string[]> {
   return transaction(pool, async (tx) => {
-    // In the planner's order: a plan that is under way ends first, and the next one sees that the restore is over.
+    // Lock the fleets in the planner's order, so that a running plan finishes first and the next one sees that the
+    // restore is over.
     await tx.query("select from fleets order by name for update");
     const because = await whyUnfinished(tx, hasGit);
     if (because !== undefined) throw failure("restore_refused", { because });

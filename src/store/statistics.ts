@@ -15,9 +15,9 @@
  */
 import type { Db } from "./database.ts";
 
-/** Fewer are no matter, whatever the database believes. */
+/** With fewer new targets than this, stale statistics do no harm. */
 const MANY_TARGETS = 200;
-/** A fraction of the tables' size when PostgreSQL last counted it. */
+/** The tables are analyzed if they grow by more than this fraction of their last counted size. */
 const SHARE = 0.25;
 
 /**

@@ -22,7 +22,7 @@ export async function noteDraining(db: Db, id: string, since: Date, until: Date)
   await db.query("update workers set draining_since = $2, drain_until = $3 where id = $1", [id, since, until]);
 }
 
-/** Workers that live, the one that started last first. `staging`: only those with this folder. */
+/** Lists running workers, most recently started first. With `staging`, only those that use this staging folder. */
 export async function livingWorkers(db: Db, staging?: string): Promise<WorkerRow[]> {
   const { rows } = await db.query<Omit<WorkerRow, "draining"> & { since: Date | null; until: Date | null }>(
     `select w.id, w.holder, w.draining_since as since, w.drain_until as until from workers w

@@ -14,11 +14,11 @@ async function sendOne(path: string, commitOf = async () => commit) {
   return { spans: receiver.spans, isWarned: warn.mock.calls.length > 0 };
 }
 
-test.each(["/", "/v1/traces"])("closing sends what is left to an endpoint that ends in %s", async (path) => {
+test.each(["/", "/v1/traces"])("close flushes pending spans to an endpoint that ends in %s", async (path) => {
   expect((await sendOne(path)).spans).toMatchObject([{ traceId: commit.slice(0, 32), status: { code: 2 } }]);
 });
 
-test("a refusing receiver or a database outage costs only the span and a warning", async () => {
+test("drops the span and logs a warning if the receiver rejects it or the database is down", async () => {
   expect(await sendOne("/elsewhere")).toEqual({ spans: [], isWarned: true });
   expect(await sendOne("", () => Promise.reject(new Error("away")))).toEqual({ spans: [], isWarned: true });
 });

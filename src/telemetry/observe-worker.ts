@@ -9,10 +9,12 @@ import type { EndSinks } from "../workflows/report-end.ts";
 
 const running = new AsyncLocalStorage<object>();
 
-/** The ids of the activity that the caller runs in, as a new object; empty outside of one. */
+/** Returns a copy of the current activity's IDs. Empty outside an activity. */
 export const activityIds = (): object => ({ ...running.getStore() });
 
-/** Runs each attempt of an activity under its ids, and records it if it belongs to a commit. */
+/**
+ * Makes each activity attempt's IDs available to `activityIds`, and records a span if the attempt belongs to a commit.
+ */
 export const observeActivities =
   (record: RecordWork | undefined): ActivityInterceptorsFactory =>
   ({ info, cancellationSignal }) => ({
@@ -30,7 +32,7 @@ export const observeActivities =
         if (record !== undefined)
           outcome.then(
             (result) => recordAttempt(record, { ...begun, result }),
-            // Watchers are cancelled all the time; that is how they end.
+            // A cancellation is not an error: it is how watchers normally end.
             (error: unknown) =>
               recordAttempt(record, cancellationSignal.aborted ? begun : { ...begun, error: typeOf(error) }),
           );

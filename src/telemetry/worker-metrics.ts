@@ -8,7 +8,7 @@ const WAIT_S = [0.01, 0.05, 0.25, 1, 5, 30, 120];
 /** Activities that watch a wave run for up to an hour. */
 const RUN_S = [0.05, 0.25, 1, 5, 30, 300, 3_600];
 
-/** By the SDK's name. */
+/** Keyed by the metric's name in the Temporal SDK. */
 const METRICS: Record<string, { name: string; help: string; labelNames: string[]; buckets?: number[] }> = {
   workflow_task_schedule_to_start_latency: {
     name: "myriarch_temporal_workflow_task_wait_seconds",

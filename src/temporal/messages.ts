@@ -1,6 +1,6 @@
 /**
- * Everything that the API, the worker and automation say to each other through Temporal: workflow ids, task queues,
- * signals, updates, queries, search attributes. Names are permanent (test/ledgers/contract.md, "Temporal").
+ * The names that the API, the worker and automation share in Temporal: workflow ids, task queues, signals, updates,
+ * queries, search attributes. Names are permanent (test/ledgers/contract.md, "Temporal").
  */
 import { defineQuery, defineSignal, defineUpdate } from "@temporalio/workflow";
 import type { SignalKind } from "../domain/rollout/trace-signals.ts";
@@ -12,9 +12,9 @@ export const QUEUES = {
   io: "myr-io",
   /** Activities that watch rows for a long time: many slots. */
   observe: "myr-observe",
-  /** What people are told: receivers may be slow. */
+  /** Notifications. They have their own queue because receivers may be slow. */
   notify: "myr-notify",
-  /** Jobs of executors other than the updater: they last long, and what they call may be slow. */
+  /** Jobs of executors other than the updater. They run for a long time, and call services that may be slow. */
   executor: "myr-executor",
 } as const;
 /** Activities that need the staging disk of one worker host. */
@@ -50,8 +50,9 @@ export const SEARCH_ATTRIBUTES = [
 ] as const;
 
 /**
- * What an operator or a program asks of a rollout. Whoever reaches Temporal can send one, so `by` is only a claim. The API
- * writes what a person asked into a row and names it in `request`; then the row counts, and the rest is for readers.
+ * The payload of a control. Anyone with access to Temporal can send one, so `by` is unverified. The API stores a user's
+ * request in a row and puts its ID in `request`. That row is then authoritative, and the other fields are only
+ * informational.
  */
 export type ControlRequest = { by?: string; reason?: string; wave?: string; request?: string };
 export type ControlAnswer = { changed: boolean; state: string; message: string };
@@ -59,7 +60,10 @@ export type ControlAnswer = { changed: boolean; state: string; message: string }
 export const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "promote", "skip-window"] as const;
 export type Control = (typeof CONTROLS)[number];
 
-/** Signals for automation: a signal cannot answer, so one that does not fit is ignored and audited. */
+/**
+ * Signals for automation. A signal has no response, so one that is not allowed in the current state is ignored and
+ * audited.
+ */
 export const controlSignals = {
   pause: defineSignal<[ControlRequest?]>("pause"),
   resume: defineSignal<[ControlRequest?]>("resume"),
@@ -83,17 +87,20 @@ export const controlUpdates = {
   "skip-window": defineUpdate<ControlAnswer, [ControlRequest]>("skip-window"),
 } as const;
 
-/** Wakes a singleton: new delivery, snapshot, agent, generation. Coalesced by the receiver. */
+/**
+ * Wakes a singleton workflow, for example after a new webhook delivery, snapshot, agent or generation. The workflow
+ * coalesces these signals.
+ */
 export const poke = defineSignal<[{ cause: string }]>("poke");
 /** Wakes a singleton that release 0.3.0 left asleep. Only that release sends a `result`. */
 export const waitEnded = defineSignal<[{ result?: unknown }?]>("waitEnded");
-/** The planner tells an active rollout that a newer change is wanted. */
+/** Sent by the planner to an active rollout when a newer change replaces it. */
 export const supersede = defineSignal<[{ commit: string }]>("supersede");
 
-/** Rows of a rollout changed besides its workflow: a wave or the planner asks it to read them again. */
+/** Sent by a wave or the planner to make a rollout's workflow reload rows that were changed outside it. */
 export const refresh = defineSignal<[{ cause: string }]>("refresh");
 
-/** A wave passes the rollout's new decisions to its parent workflow, whose run it names. */
+/** Sent by a wave to its parent workflow when the rollout has new decisions. `runId` identifies the parent's run. */
 export const decided = defineSignal<[{ runId: string; view?: unknown }?]>("decided");
 /** The gates of a rollout have something to check. */
 export const checkGates = defineSignal("checkGates");

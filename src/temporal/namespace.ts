@@ -10,8 +10,8 @@ const INVALID_ARGUMENT = 3;
 const UNIMPLEMENTED = 12;
 
 /**
- * The search attributes that the namespace lacks. It asks with a search, which needs no operator service.
- * Throws if Temporal is unreachable or the namespace does not exist.
+ * The search attributes that the namespace lacks. It probes with a search, which does not need Temporal's operator
+ * service. Throws if Temporal is unreachable or the namespace does not exist.
  */
 export async function findMissingSearchAttributes(connection: Connection, namespace: string): Promise<string[]> {
   const canSearch = async (names: readonly string[]): Promise<boolean> => {
@@ -49,13 +49,13 @@ async function listKnown(connection: Connection, namespace: string): Promise<str
     const { customAttributes } = await connection.operatorService.listSearchAttributes({ namespace });
     return Object.keys(customAttributes);
   } catch (error) {
-    // The time-skipping test server starts without any and cannot list them.
+    // The time-skipping test server has no search attributes at start, and cannot list them.
     if ((error as { code?: number }).code === UNIMPLEMENTED) return [];
     throw error;
   }
 }
 
-/** Histories of closed workflows stay readable this long; a development server starts with 24 hours. */
+/** Keeps the histories of closed workflows for at least `days`. A development server defaults to 24 hours. */
 export async function raiseRetention(connection: Connection, namespace: string, days: number): Promise<void> {
   const { config } = await connection.workflowService.describeNamespace({ namespace });
   const seconds = days * 86_400;

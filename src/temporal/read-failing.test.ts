@@ -2,7 +2,7 @@ import type { Client } from "@temporalio/client";
 import { expect, test } from "vitest";
 import { readFailingWorkflows } from "./read-failing.ts";
 
-test("sleeping workflows are described in turn, and busy ones in every check", async () => {
+test("each check describes all busy workflows, and the next 20 sleeping ones in rotation", async () => {
   const ids = ["busy", ...Array.from({ length: 60 }, (_, i) => `sleeping-${i}`)];
   let described: string[] = [];
   const list = ({ query }: { query: string }) =>

@@ -17,7 +17,10 @@ const MAX_ERROR_LENGTH = 300;
 /** `temporal.api.enums.v1.PENDING_ACTIVITY_STATE_SCHEDULED` */
 const SCHEDULED = 1;
 
-/** Hundreds of waiting rollouts take turns, because describing all of them in each check would cost most of what they cost. */
+/**
+ * Sleeping workflows are checked in rotation. Describing hundreds of waiting rollouts in every check would be most of
+ * the load that they cause.
+ */
 const SLEEPING_PER_CHECK = 20;
 
 /** Run IDs of the workflows that had nothing pending, those checked longest ago first. */
@@ -50,7 +53,7 @@ export async function readFailingWorkflows(client: Client, now: Date): Promise<F
   );
 }
 
-/** Ours only: the namespace may be shared. */
+/** Filters by our task queue, because the namespace may be shared. */
 async function list(client: Client, condition: string): Promise<WorkflowExecutionInfo[]> {
   const found: WorkflowExecutionInfo[] = [];
   for await (const it of client.workflow.list({ query: `TaskQueue = '${QUEUES.control}' and ${condition}` }))

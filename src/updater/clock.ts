@@ -8,11 +8,11 @@ export type Clock = {
   nowNanos(): bigint;
   /** Milliseconds since some fixed moment of this boot. */
   monotonicMs(): number;
-  /** Names the boot that `monotonicMs` counts from; undefined where the system does not tell. */
+  /** Identifies the boot that `monotonicMs` counts from. Undefined if the system has no boot ID. */
   bootId: string | undefined;
   /** Rejects with the signal's reason when it is aborted. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** In [0, 1): jitter. */
+  /** A random number in [0, 1), for jitter. */
   chance(): number;
 };
 

@@ -66,7 +66,7 @@ const commandOf = async (over: Pick<CommandContext, "argv" | "licences">): Promi
   });
 
 describe("commands", () => {
-  it("--help names every command and the exit codes and ends with 0; wrong use with 2, saying where to look", async () => {
+  it("--help lists the commands and exit codes, and a usage error exits with 2 and names the problem", async () => {
     expect(await command("--help")).toBe(0);
     for (const name of ["run", "check-config", "status", "recover", "install-service", "verify-bundle", "--licences"])
       expect(out).toContain(name);
@@ -87,12 +87,12 @@ describe("commands", () => {
     expect(await command()).toBe(2);
   });
 
-  it("--licences prints what the executable carries", async () => {
+  it("--licences prints the bundled license texts", async () => {
     expect(await commandOf({ argv: ["--licences"], licences: () => "the licence" })).toBe(0);
     expect(out).toBe("the licence\n");
   });
 
-  it("run names the setting whose file is absent, and ends with 2", async () => {
+  it("run exits with 2 and names the setting if its file is missing", async () => {
     // Without a root file the program would ask Sigstore's public mirror.
     const update = { trustedRootFile: join(root, "trusted_root.json") };
     configure({ update });
@@ -113,7 +113,7 @@ describe("commands", () => {
   });
 
   it("check-config and run refuse a token file of several lines, without showing it", async () => {
-    configure({ update: { trustedRootFile: join(root, "trusted_root.json") } }); // or `run` would fetch one
+    configure({ update: { trustedRootFile: join(root, "trusted_root.json") } }); // or `run` would fetch a root
     writeFileSync(join(root, "token"), "hunter2\n# for edge hosts\n");
     for (const [name, code] of [
       ["check-config", 1],
@@ -135,7 +135,7 @@ describe("commands", () => {
     expect(err).toEqual(mentioning("error: server.tls.caFile", caFile));
   });
 
-  it("check-config says ok, or each issue with file and line", async () => {
+  it("check-config prints ok for a valid file, and otherwise each issue with its file and line", async () => {
     expect(await command("check-config", "--config", config)).toBe(0);
     expect(out).toContain("ok");
     configure({ bniary: "x" });
@@ -144,7 +144,7 @@ describe("commands", () => {
     expect(await command("check-config", "--config", join(root, "absent.yaml"))).toBe(2);
   });
 
-  it("check-config warns of a trusted root that is old or not there, with file, line and key, and still says ok", async () => {
+  it("check-config warns about a missing or old trusted root, with file, line and key, but exits with 0", async () => {
     const trustedRootFile = join(root, "trusted_root.json");
     configure({ update: { trustedRootFile } });
     expect(await command("check-config", "--config", config)).toBe(0);
@@ -158,7 +158,7 @@ describe("commands", () => {
     expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .*\b\d{5} days\b/);
   });
 
-  it("check-config warns of each file, program and account that is not there, with file, line, key and what follows [H26]", async () => {
+  it("check-config warns about each missing file, program and account, with file, line and key [H26]", async () => {
     const at = (name: string) => join(root, name);
     writeFileSync(at("empty"), "\n", { mode: 0o600 });
     configure({
@@ -187,7 +187,8 @@ describe("commands", () => {
       return key;
     });
     const files = keysOf(updaterSchema).filter((key) => key.endsWith("File"));
-    const others = ["update.trustedRootFile", "collector.effectiveConfigFile"]; // the test above; the supervisor makes it
+    // The previous test covers the trusted root, and the supervisor creates the effective configuration file.
+    const others = ["update.trustedRootFile", "collector.effectiveConfigFile"];
     expect(keys.toSorted()).toEqual(
       [...files.filter((key) => !others.includes(key)), "supervisor.command", "supervisor.user"].toSorted(),
     );
@@ -282,7 +283,7 @@ describe("commands", () => {
   });
 
   it.skipIf(process.getuid?.() !== 0)(
-    "status as another account names what it cannot read, and ends with 1",
+    "status under another account lists the files that it cannot read, and exits with 1",
     async () => {
       mkdirSync(join(root, "state"), { mode: 0o700 });
       mkdirSync(join(root, "install/versions/0.160.0"), { recursive: true });
@@ -311,7 +312,7 @@ describe("commands", () => {
     },
   );
 
-  it("install-service shows with --dry-run, and writes folders, unit and the supervisor's drop-in", async () => {
+  it("install-service writes the folders, the unit and the supervisor's drop-in, and only prints with --dry-run", async () => {
     expect(await command("install-service", "--dry-run", "--config", config)).toBe(0);
     expect(out).toContain('ExecStart=/usr/bin/node "/opt/my updater.ts" run --config');
     expect(existsSync(join(root, "state"))).toBe(false);
@@ -327,7 +328,7 @@ describe("commands", () => {
     expect(await command("install-service", "--root", join(root, "file"), "--config", config)).toBe(2);
   });
 
-  it("verify-bundle answers 2 when there is no verdict", async () => {
+  it("verify-bundle exits with 2 if it cannot run the verification", async () => {
     vi.spyOn(console, "error").mockImplementation(() => undefined);
     expect(await command("verify-bundle", "--bundle", join(root, "absent"))).toBe(2);
   });

@@ -27,7 +27,7 @@ import { logOutput } from "../files/log-output.ts";
 import { safeJson } from "../domain/text/unshown.ts";
 
 export type CommandContext = {
-  /** Without program and script. */
+  /** The command-line arguments, without the program and script names. */
   argv: readonly string[];
   version: string;
   /** How this program is started, for service files. */
@@ -36,7 +36,7 @@ export type CommandContext = {
   createPorts?: CreatePorts | undefined;
   /** Aborted on a shutdown signal. */
   signal: AbortSignal;
-  /** Licence texts of what the executable holds; undefined when it runs from its source. */
+  /** The license texts of the bundled software. Undefined when running from source. */
   licences?: (() => string) | undefined;
 };
 
@@ -60,7 +60,7 @@ type Action = (file: string, options: Options) => Promise<number>;
 /** Runs one command; the result is the exit code. */
 export async function runCommand(context: CommandContext): Promise<number> {
   if (["run", "enroll", "unenroll", "verify-bundle"].includes(context.argv[0] ?? "")) trustSystemCertificates();
-  // its arguments are read by the code that defines them
+  // verify-bundle parses its own arguments.
   if (context.argv[0] === "verify-bundle") {
     const { runVerifyBundle } = await import("../verify/verify-bundle.ts");
     return await runVerifyBundle(context.argv.slice(1));
@@ -144,7 +144,10 @@ function showLicences({ licences }: CommandContext): number {
   return 0;
 }
 
-/** Settings and warnings; every issue is printed. Undefined when the file cannot be used. */
+/**
+ * Reads the settings and prints every issue. Undefined if the file is invalid. `lookAtFiles` also checks the files that
+ * it refers to.
+ */
 async function load(file: string, lookAtFiles = false): Promise<UpdaterSettings | undefined> {
   let text: string;
   try {
@@ -203,7 +206,7 @@ async function waitUntilHealthy(file: string): Promise<number> {
 
 function runOptions(settings: UpdaterSettings, configFile: string, context: CommandContext): RunOptions {
   const { version, env, createPorts } = context;
-  // standard output says only that we are ready
+  // Log to standard error, because standard output is reserved for the ready message.
   const log = pino({ base: null, timestamp: pino.stdTimeFunctions.isoTime }, logOutput("stderr"));
   return { settings, configFile, version, log, env, createPorts };
 }
@@ -211,7 +214,7 @@ function runOptions(settings: UpdaterSettings, configFile: string, context: Comm
 async function runForever(file: string, context: CommandContext): Promise<number> {
   logOutput("stderr"); // From here on, a warning that cannot be written does not end the process.
   const [program = "", ...script] = context.program;
-  // options of Node go before a script; the one-file executable has its own inside
+  // Node's options must precede a script. The single-file executable has its options built in.
   const options = script.length > 0 ? process.execArgv : [];
   if (handOverFirstProcess([program, ...options, ...script, ...context.argv]) === "no_shell")
     complain("warning: /bin/sh is missing, so orphaned processes cannot be reaped and will remain as zombies");
@@ -246,7 +249,7 @@ async function handBack(
   const { manager, service } = settings.supervisor;
   if (manager !== "systemd" || service?.replace(/\.service$/, "") !== "opampsupervisor")
     throw new CannotStart(`${file} does not manage the service opampsupervisor, so enroll did not set up this host`);
-  const { unenroll } = await import("./enroll/unenroll.ts"); // the running updater has no use for it
+  const { unenroll } = await import("./enroll/unenroll.ts"); // Loaded lazily, because `run` does not need it.
   try {
     await unenroll({ settings, dryRun, force, signal, say });
     return 0;

@@ -1,4 +1,4 @@
-/** Credentials of single hosts. Only their hashes are stored. */
+/** Per-host credentials. Only their hashes are stored. */
 import type { ExchangeFacts, HostGrant } from "../../domain/agents/host-credential.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
@@ -9,7 +9,7 @@ export const SAME_HOST_CREDENTIAL = `(u.host_credential is not distinct from c.h
   or (num_nulls(u.host_credential, c.host_credential) = 1 and exists (select from host_credentials h
     where h.host = coalesce(u.host_credential, c.host_credential) and h.claims @> array[u.uid, c.uid])))`;
 
-/** A revocation must not miss a secret that is being issued to the same host. */
+/** Locks a host's credentials, so that a revocation cannot miss a secret that is being issued to that host. */
 export const lockHost = (tx: Db, host: string): Promise<unknown> =>
   tx.query("select pg_advisory_xact_lock(hashtextextended($1::uuid::text, 0))", [host]);
 
@@ -27,7 +27,10 @@ export async function findHostCredential(tx: Db, secret: string): Promise<Exchan
   return (await read()).rows[0];
 }
 
-/** Stands in for a secret whose token a database restore has lost. Like a revoked one, it only identifies its host. */
+/**
+ * Returns a substitute for a secret whose token was lost in a database restore. The substitute counts as revoked, so it
+ * only identifies the host.
+ */
 export async function findFormerCredential(tx: Db, host: string): Promise<ExchangeFacts["current"]> {
   await lockHost(tx, host);
   const { rows } = await tx.query<{ tokenId: string }>(

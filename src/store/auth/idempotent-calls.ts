@@ -16,13 +16,14 @@ type Row = { requestHash: Buffer; at: Date; heldUntil: Date | null; status: numb
 >;
 
 /**
- * Takes a key for a request. Of two at once one goes and the other waits, on whichever replica; a key that is older than 24
- * hours is new again. `hold` false: the route keeps answers of its own, only the request is bound to the key.
+ * Claims a key for a request. Of two concurrent requests on any replicas, one proceeds and the other waits. A key can
+ * be reused after 24 hours. With `hold` false, the key is only bound to the request, without a lease, because the route
+ * stores its own responses.
  */
 export async function claimCall(db: Db, key: CallKey, requestHash: Buffer, now: Date, hold: boolean): Promise<Claim> {
   await forgetCalls(db, key, now);
   const heldUntil = hold ? new Date(now.getTime() + LEASE_MS) : null;
-  // a holder that died, or a row that is too old, is taken over in the same statement that would have inserted
+  // The same statement also takes over a key whose lease or retention has expired.
   const taken = await db.query(
     `insert into idempotent_calls as c (principal, key_hash, request_hash, at, held_until) values ($1, $2, $3, $4, $5)
      on conflict (principal, key_hash) do update set request_hash = excluded.request_hash, at = excluded.at,
@@ -32,7 +33,7 @@ export async function claimCall(db: Db, key: CallKey, requestHash: Buffer, now: 
   );
   if (taken.rowCount === 1) return { do: "go" };
   const row = await readCall(db, key);
-  // let go in between: the next one may have it
+  // The key was released between the two statements, so the caller tries again.
   if (row === undefined) return { do: "wait" };
   if (!row.requestHash.equals(requestHash)) return { do: "other_request" };
   if (row.status !== null) return { do: "answered", answer: { ...row, status: row.status } };
@@ -56,7 +57,7 @@ export const answerCall = (db: Db, key: CallKey, it: StoredAnswer): Promise<unkn
     [key.principal, key.keyHash, it.status, it.contentType, it.sealed],
   );
 
-/** Lets the key go: nothing was done under it. */
+/** Releases the key of a request that had no effect. */
 export const releaseCall = (db: Db, key: CallKey): Promise<unknown> =>
   db.query("delete from idempotent_calls where principal = $1 and key_hash = $2 and status is null", [
     key.principal,

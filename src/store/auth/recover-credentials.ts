@@ -1,4 +1,4 @@
-/** Stores host credentials again that a database restore has lost. */
+/** Recovers host credentials that were lost in a database restore. */
 import {
   inheritedRevocation,
   isRecoverable,

@@ -9,7 +9,7 @@ export const REFUSAL = `case when a.connected then null
     when e.expires_at <= now() and a.host_credential is null then 'token_expired' end
     from enrollment_tokens e where e.id = ${tokenId()}) end`;
 
-/** As a UUID, so that the lookup uses the primary key. */
+/** SQL for the token ID of agent `a`, cast to a UUID so that the lookup uses the primary key. */
 function tokenId(): string {
   return "case when a.credential like 'token:________-%' then substr(a.credential, 7)::uuid end";
 }

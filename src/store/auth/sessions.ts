@@ -14,7 +14,7 @@ export const SESSION_MS = 12 * 3_600_000;
 /** Idle timeout. An open page polls, so this ends only abandoned sessions. */
 export const SESSION_IDLE_MS = 2 * 3_600_000;
 export const LOGIN_LINK_MS = 15 * 60_000;
-/** How far `last_seen_at` may be behind: one write a minute, not one per request. */
+/** How far `last_seen_at` may lag. This avoids a write on every request. */
 const SEEN_EVERY_MS = 60_000;
 const AGENT_CHARS = 200;
 
@@ -29,7 +29,7 @@ export type NewSession = Rights & {
   now: Date;
   address: string;
   agent: string;
-  /** The API token that it ends with. */
+  /** The ID of the API token that opened the session. The session ends when that token is revoked or expires. */
   token?: string;
   replaces?: string | undefined;
 };
@@ -47,7 +47,7 @@ export async function createLoginLink(db: Db, it: { principal: string; role: Rol
   return secret;
 }
 
-/** Uses a link up and opens a session; undefined when the link is unknown, used or too old. */
+/** Consumes a login link and opens a session. Undefined if the link is unknown, used or expired. */
 export async function openSession(
   pool: Pool,
   link: string,
@@ -93,7 +93,10 @@ export async function insertSession(tx: Db, it: NewSession): Promise<OpenedSessi
   return { principal: it.principal, ...rightsOf(it), expiresAt, secret };
 }
 
-/** Of a live session: neither too old, nor idle, nor of a token that was revoked or has expired. $1 is now, $2 idle since. */
+/**
+ * SQL condition for a live session: it is not expired or idle, and its API token, if any, is still valid. $1 is the
+ * current time, and $2 the idle cutoff.
+ */
 const LIVE = `s.expires_at > $1 and s.last_seen_at > $2
   and (s.token is null or (t.revoked_at is null and (t.expires_at is null or t.expires_at > $1)))`;
 const liveAt = (now: Date): [Date, Date] => [now, new Date(now.getTime() - SESSION_IDLE_MS)];
@@ -101,7 +104,7 @@ const liveAt = (now: Date): [Date, Date] => [now, new Date(now.getTime() - SESSI
 type LiveSession = SessionRow & { id: string; via: SessionWay | null };
 export type FoundSession = LiveSession & { openedWith: ActingToken | null };
 
-/** The live session with this secret. It counts as used now. */
+/** Finds the live session with this secret, and resets its idle timeout. */
 export async function findSession(db: Db, secret: string, now: Date): Promise<FoundSession | undefined> {
   const { rows } = await db.query<FoundSession & { lastSeenAt: Date }>(
     `select s.id, s.principal, s.role, s.fleet_roles as "fleetRoles", s.fleets_only as "fleetsOnly",
@@ -136,12 +139,11 @@ export async function listSessions(db: Db, now: Date): Promise<ListedSession[]> 
   return rows;
 }
 
-/** Ends a session at once. */
 export async function endSession(db: Db, secret: string): Promise<void> {
   await db.query("delete from sessions where hash in ($1, limited_hash($1))", [hashSecret(secret)]);
 }
 
-/** Ends the session with this id at once; undefined when there is none. */
+/** Returns undefined if there is no such session. */
 export async function endSessionById(db: Db, id: string): Promise<{ principal: string } | undefined> {
   return (await db.query<{ principal: string }>("delete from sessions where id = $1 returning principal", [id]))
     .rows[0];

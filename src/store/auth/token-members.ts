@@ -1,8 +1,8 @@
-/** The hosts of an enrollment token, and closing it to others. */
+/** Tracks which hosts use an enrollment token, and closes a token to new hosts. */
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 
-/** Undefined if there is no such token. */
+/** Closes the token, or reopens it if `at` is null. Undefined if there is no such token. */
 export async function setTokenClosed(
   tx: Db,
   id: string,

@@ -24,7 +24,7 @@ export type EnrollmentTokenRow = Omit<ApiTokenRow, "owner" | keyof Rights> & {
   fleets: string[] | null;
   watchOnly: boolean;
   labels: Record<string, string>;
-  /** Name of the token whose agents may come with this one and keep their UIDs. */
+  /** The name of the predecessor token, whose agents can switch to this token and keep their UIDs. */
   successorOf: string | null;
   closedAt: Date | null;
 };
@@ -46,12 +46,12 @@ type NewEnrollmentToken = {
   at: Date;
   fleets?: string[] | undefined;
   watchOnly?: boolean | undefined;
-  /** ID of the token that it succeeds, and whose limits it inherits. */
+  /** The ID of the predecessor token, whose limits the new token inherits. */
   successorOf?: string;
   closedAt?: Date | null;
 };
 
-/** Creates an API token. The secret is returned this once; undefined when the name is taken. */
+/** Creates an API token and returns its secret, which cannot be read again. Undefined if the name is taken. */
 export async function createApiToken(db: Db, it: NewApiToken): Promise<(ApiTokenRow & { token: string }) | undefined> {
   const token = newSecret("myr_api_");
   const { rows } = await db.query<ApiTokenRow>(
@@ -73,7 +73,7 @@ export async function createApiToken(db: Db, it: NewApiToken): Promise<(ApiToken
   return rows[0] && { ...rows[0], token };
 }
 
-/** Creates an enrollment token. The secret is returned this once; undefined when the name is taken. */
+/** Creates an enrollment token and returns its secret, which cannot be read again. Undefined if the name is taken. */
 export async function createEnrollmentToken(
   db: Db,
   it: NewEnrollmentToken,
@@ -104,9 +104,9 @@ export async function createEnrollmentToken(
 }
 
 /**
- * Declares a new enrollment token the successor of `id`: agents of the old one may come with it and keep their UIDs. The
- * old one ends at `endsAt`, if that is named and it does not end before. Undefined when there is no such token;
- * `name_taken` when the successor's name is.
+ * Creates a successor of token `id`. Agents of the old token can switch to it and keep their UIDs. If `endsAt` is set,
+ * the old token expires no later than that. Returns undefined if there is no such token, and `name_taken` if the new
+ * name is in use.
  */
 export async function rotateEnrollmentToken(
   tx: Db,
@@ -136,7 +136,7 @@ export async function rotateEnrollmentToken(
 
 const MAX_NAME_CHARS = 63;
 
-/** `web` → `web-2` → `web-3`, the first that is free. */
+/** Returns the next unused name in the series `web`, `web-2`, `web-3`. */
 function nextName(name: string, taken: ReadonlySet<string>): string {
   const [, base = name, number = "1"] = /^(.+)-(\d{1,4})$/.exec(name) ?? [];
   for (let n = Number(number) + 1; ; n++) {
@@ -173,7 +173,7 @@ export async function revokeToken(
   return same.rows[0] && { name: same.rows[0].name, changed: false };
 }
 
-/** The live API token with this secret, or undefined: unknown, expired and revoked look alike. */
+/** Finds the API token with this secret. Undefined if it is unknown, expired or revoked. */
 export async function findApiToken(db: Db, secret: string, now: Date): Promise<ApiTokenRow | undefined> {
   const { rows } = await db.query<ApiTokenRow>(
     `select ${API_COLUMNS} from api_tokens

@@ -6,7 +6,7 @@ export const SIGN_IN_MS = 10 * 60_000;
 /** A name unused for this long can go to another subject, because people leave and addresses are reassigned. */
 const NAME_KEPT_MS = 90 * 86_400_000;
 
-/** Notes that a sign-in has begun; `secret` is in the browser's cookie. */
+/** Records a pending sign-in. `secret` is the value of the browser's cookie. */
 export async function beginSignIn(db: Db, it: { secret: string; returnTo: string; now: Date }): Promise<void> {
   await db.query("delete from sign_ins where expires_at < $1", [it.now]);
   await db.query("insert into sign_ins (hash, return_to, expires_at) values ($1, $2, $3)", [

@@ -1,4 +1,7 @@
-/** Finds the commit that last changed a fleet's configuration. Desired states and rollouts only name the head of their time. */
+/**
+ * Finds the commit that last changed a fleet's configuration. Desired states and rollouts record only the commit that
+ * was the head when they were created.
+ */
 import { inputsOf } from "../../domain/commit/fleet-inputs.ts";
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { Db, Pool } from "../database.ts";
@@ -12,7 +15,10 @@ import { createRecent } from "./recent.ts";
 const recent = createRecent<KnownCommit | undefined>();
 const MAX_CANDIDATES = 100;
 
-/** The oldest commit from which the fleet's configurations are those of `head`. Undefined if `head` is not retained. */
+/**
+ * The oldest commit since which the fleet's configurations have been the same as at `head`. Undefined if `head` is not
+ * retained.
+ */
 export async function findChangingCommit(pool: Pool, fleet: string, head: string): Promise<KnownCommit | undefined> {
   const known = await readKnown(pool, head);
   if (known?.content !== "valid") return undefined;

@@ -17,11 +17,11 @@ export type ChangedHost = {
   agent: PlanAgent;
   fleet: string;
   outcome: ChangeOutcome;
-  /** Its configuration does not render, so it cannot get the change. */
+  /** The host's configuration does not render, so the host cannot get the change. */
   isBroken: boolean;
-  /** False: it is listed only because the commit fails to repair it. */
+  /** False if the host is listed only because the commit fails to repair its configuration. */
   isChanged: boolean;
-  /** Whether a state has the whole change, by `stateKey`. */
+  /** For each host state, keyed by `stateKey`: whether it includes the entire change. */
   known: Map<string, boolean>;
 };
 export type Impact = {
@@ -31,7 +31,7 @@ export type Impact = {
   outcomeIn(host: ChangedHost, state: states.HostState): ChangeOutcome;
   /** Whether `commit` gives any host of the fleet a part of the change. */
   isIn(commit: string, fleet: string): Promise<boolean>;
-  /** The change in the form that the planner's stops have. */
+  /** The fleet's change, in the format that the planner uses for stops. */
   changeOf(fleet: string): Promise<RolloutChange>;
 };
 /** `base` is the state before the commit. `head` is the commit that is applied, or about to be. */
@@ -44,7 +44,7 @@ const recent = createRecent<Impact>();
 /** The approximate limit on hosts across all cached results. */
 const KEPT_HOSTS = 100_000;
 
-/** Results by host, so that a host that joins or changes does not cost a rendering of all others. */
+/** Cached results by host UID, so that the other hosts need no rendering when one host joins or changes. */
 type Examined = Map<string, { desired: string | undefined; fleet: string | null; host: Candidate | undefined }>;
 const recentHosts = createRecent<Examined>();
 
@@ -65,7 +65,10 @@ export async function readImpact(pool: Pool, compared: Compared): Promise<Impact
   );
 }
 
-/** Read before the agents, so that a result is never older than the desired state that it is stored with. */
+/**
+ * Call this before reading the agents, so that a cached result is never older than the desired state that is stored
+ * with it.
+ */
 async function readDesired(db: Db): Promise<Map<string, string>> {
   const { rows } = await db.query<{ uid: string; desired: string }>(
     `select a.uid, ${DESIRED} as desired from ${COLLECTORS}`,
@@ -204,7 +207,7 @@ function examine(
   return { agent, fleet, outcome, known, isChanged, hasLeft, isBroken: isBroken && desired.config === null };
 }
 
-/** As many as the planner compares. */
+/** The same limit as the planner's. */
 const MAX_DIFFERENCES = 20;
 
 async function changeOf(hosts: readonly ChangedHost[], { before, after }: Renderers): Promise<RolloutChange> {

@@ -29,7 +29,7 @@ type Found = {
   withheld?: Withheld[];
   /** The sync has yet to read commits that may change the result. */
   isReading: boolean;
-  /** Only of a valid commit that was applied. `doubt`: why it may include the changes of other commits. */
+  /** Set only for a valid, applied commit. `doubt` explains why the effect may include the changes of other commits. */
   effect?: { impact: Impact; fleets: FleetFacts[]; hostless: HostlessFacts[]; doubt: string | null };
 };
 export type Traced = Omit<Found, "summary"> & { status: CommitStatus; generation: number };
@@ -45,7 +45,7 @@ export async function traceCommit(pool: Pool, id: string, since?: string): Promi
   const sync = await readGitopsState(pool);
   const { isCurrent } = await readHistoryState(pool);
   const known = await findCommit(pool, id.toLowerCase());
-  // It was applied between these reads, and the older head would look like its revert.
+  // Retry if the commit was applied between these reads, because the older head would look like its revert.
   if ((known?.arrival ?? 0) > sync.generation && (await readGitopsState(pool)).generation > sync.generation)
     return traceCommit(pool, id, since);
   const { commit, author, subject, appliedAs } = known ?? {

@@ -1,6 +1,6 @@
 /**
- * Stops a commit where it has no rollout yet. The fleet receives a stop like one from an aborted rollout, so the planner
- * starts every rollout that carries the change paused (docs/guarantees.md).
+ * Stops a commit in fleets where it has no rollout yet. The fleet receives a stop like one from an aborted rollout, so
+ * the planner starts every rollout that carries the change paused (docs/guarantees.md).
  */
 import type { Stop, StopCause } from "../../domain/rollout/plan/stops.ts";
 import { transaction, type Db, type Pool } from "../database.ts";

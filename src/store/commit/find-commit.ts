@@ -15,9 +15,9 @@ export type KnownCommit = {
   content: "valid" | "invalid" | "unread" | "gone";
   error: string | null;
   appliedAs: string | null;
-  /** The generation of that snapshot, if it is retained. */
+  /** The generation of the snapshot `appliedAs`. Null if the commit was not applied, or the snapshot was pruned. */
   arrival: number | null;
-  /** The commit that was applied before that snapshot, if it is retained. */
+  /** The commit of the snapshot before `appliedAs`. Null if there is none, or if it was pruned. */
   previous: string | null;
 };
 
@@ -61,7 +61,7 @@ export async function readParent(db: Db, known: KnownCommit): Promise<KnownCommi
 export const NO_COMMIT = "";
 
 export type Base = {
-  /** Null: it is not retained. */
+  /** The commit to compare with. Null if it was pruned. */
   base: string | null;
   /** Why the difference from `base` may include the changes of other commits. */
   doubt: string | null;
@@ -69,7 +69,9 @@ export type Base = {
   isComplete: boolean;
 };
 
-/** The state that a commit changes. `since` names it instead, to cover all commits of a push. */
+/**
+ * Finds the base to compare a commit with. Pass `since` to choose the base, for example to cover all commits of a push.
+ */
 export async function readBase(db: Db, known: KnownCommit, since?: string): Promise<Base> {
   const replaced = known.arrival === 1 ? NO_COMMIT : known.previous;
   const wholePoll = (doubt: string, isComplete = true): Base => ({ base: replaced, doubt, isComplete });

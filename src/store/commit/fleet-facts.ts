@@ -26,7 +26,7 @@ type HostRow = Pick<HostFacts, "connected" | "hasLeft" | "leftCode"> & {
   uid: string;
   version: string;
   config: string | null;
-  /** Of its last attempt that began. */
+  /** The rollout of the host's most recently started attempt. */
   rollout: string | null;
   attempt: HostFacts["attempt"] | null;
 };
@@ -36,7 +36,7 @@ export async function readFleetFacts(pool: Pool, subject: Subject): Promise<Flee
   if (impact.fleets.size === 0) return [];
   const changed = [...impact.fleets.values()].flat();
   const { fleets, rollouts, hosts } = await transaction(pool, async (tx) => {
-    // A fleet that is planned must be seen together with its new rollout.
+    // Read consistently, so that a fleet never appears as planned without its new rollout.
     await tx.query("set transaction isolation level repeatable read, read only");
     return {
       fleets: await readFleets(tx, subject),
@@ -122,7 +122,7 @@ export async function readHostlessFacts(db: Db, { impact, head, arrival }: Subje
   return rows.map(({ rollouts, ...row }) => ({ ...row, carriers: carriersWithoutHosts(rollouts, row.isProven) }));
 }
 
-/** Oldest first, including those under a fleet's former names. */
+/** The rollouts of the changed fleets, oldest first. Includes rollouts under a fleet's former names. */
 async function readRollouts(db: Db, { impact, commit, arrival }: Subject): Promise<RolloutRow[]> {
   const { rows } = await db.query<RolloutRow>(
     `select f.name as heir, r.fleet, r.n, r.commit, r.state, r.reason, r.holds, r.ending, b.commit as "baselineCommit",
@@ -143,7 +143,7 @@ async function readRollouts(db: Db, { impact, commit, arrival }: Subject): Promi
 }
 
 async function readHosts(db: Db, hosts: readonly ChangedHost[]): Promise<Map<string, HostRow>> {
-  // While it applies a configuration (status 2), a collector still counts with the one before.
+  // A collector that is applying a configuration (status 2) counts as running its previous one.
   const { rows } = await db.query<HostRow>(
     `select a.uid, a.connected, not a.connected and ${hasDeparted("a.uid")} as "hasLeft", a.version, w.left_code as "leftCode", t.rollout, t.attempt,
         encode(case a.remote_config_status when 1 then a.remote_config_hash when 2 then a.applied_config_hash end, 'hex') as config
@@ -158,7 +158,7 @@ async function readHosts(db: Db, hosts: readonly ChangedHost[]): Promise<Map<str
 
 const BODIES = 200;
 
-/** Compares what hosts run from other commits, once for each host and state. */
+/** For hosts that run a state from another commit, records in `host.known` whether that state includes the change. */
 async function learnStates(
   db: Db,
   impact: Impact,

@@ -50,7 +50,7 @@ export const saveHistory = (pool: Pool, head: string, entries: readonly HistoryE
     );
   });
 
-/** Newest first. */
+/** The commits whose content the sync has not read yet, newest first. */
 export async function listUnread(db: Db): Promise<string[]> {
   const { rows } = await db.query<{ commit: string }>(
     "select commit from git_commits where not is_read order by seq desc",

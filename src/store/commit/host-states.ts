@@ -1,4 +1,4 @@
-/** Renders what a commit gives each of today's hosts, and compares such states setting by setting. */
+/** Renders each current host's desired state at a given commit, and compares such states setting by setting. */
 import {
   combineOutcomes,
   outcomeOfSettings,
@@ -55,7 +55,7 @@ const sumOf = ({ bytes }: HostState): number => (bytes === undefined ? 0 : lineS
 export const differenceKey = (before: HostState, after: HostState): string =>
   `${after.fleet ?? ""} ${sumOf(after) - sumOf(before)}`;
 
-/** What `now` has of the change from `before` to `after`. */
+/** Determines how much of the change from `before` to `after` is present in `now`. */
 export type Compare = (before: HostState, after: HostState, now: HostState) => ChangeOutcome;
 
 export function createCompare(): Compare {

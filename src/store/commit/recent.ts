@@ -1,7 +1,11 @@
 /** Remembers the most recently used results for each database. Concurrent callers share one computation. */
 import type { Pool } from "../database.ts";
 
-type Entry = { key: string; /** Another version replaces the result. */ version: string; keep: number };
+type Entry = {
+  key: string;
+  /** A result that was cached with another version is recomputed. */ version: string;
+  keep: number;
+};
 
 export function createRecent<T>(): (pool: Pool, entry: Entry, compute: () => Promise<T>) => Promise<T> {
   const byPool = new WeakMap<Pool, Map<string, { version: string; result: Promise<T> }>>();

@@ -9,7 +9,8 @@ import { traceCommit } from "./commit-status.ts";
 const MAX_COMMITS = 10;
 
 export async function readSiblings(pool: Pool, { fleet, n }: RolloutName): Promise<SiblingFleet[]> {
-  // A rollout also carries the commits of those that it superseded or waited for. Those that only changed other fleets go last.
+  // A rollout also carries the commits of the rollouts that it superseded or waited for. Commits that changed only
+  // other fleets sort last.
   const { rows } = await pool.query<{ commit: string }>(
     `select coalesce(c.commit, s.commit) as commit from rollouts r join snapshots own on own.commit = r.commit
          left join snapshots good on good.commit = r.baseline->>'commit'

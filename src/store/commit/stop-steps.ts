@@ -1,4 +1,4 @@
-/** Reads what the control of a commit has to do in each fleet. */
+/** Plans what a control on a commit, such as pause or rollback, must do in each fleet. */
 import type { CommitControl } from "../../domain/commit/commit-state.ts";
 import { countHosts, nameOf } from "../../domain/commit/fleet-progress.ts";
 import { planInDoubt, planStop, type Carrier, type Step, type StopFacts } from "../../domain/commit/plan-stop.ts";
@@ -31,7 +31,7 @@ export async function readSteps(db: Db, { status, effect }: Traced, control: Com
   };
 }
 
-/** The fleets that have a rollout planned at `head`, although the commit does not change them. */
+/** Counts the fleets that have a rollout planned at `head`, although the commit does not change them. */
 async function countOtherRollouts(db: Db, head: string, changed: readonly StopFacts[]): Promise<number> {
   const { rowCount } = await db.query(
     `select distinct fleet from rollouts
@@ -41,7 +41,7 @@ async function countOtherRollouts(db: Db, head: string, changed: readonly StopFa
   return rowCount ?? 0;
 }
 
-/** An unproven change gets its rollout when a host returns. */
+/** A change that no host has run yet counts as queued, because it gets its rollout when a host returns. */
 const withoutHosts = ({ isProven, ...facts }: HostlessFacts): StopFacts => ({
   ...facts,
   outcome: "kept",
@@ -49,7 +49,7 @@ const withoutHosts = ({ isProven, ...facts }: HostlessFacts): StopFacts => ({
   plan: isProven ? "planned" : "queued",
 });
 
-/** For a dry run only: a real stop does not wait for this. */
+/** Describes what a rollback would do. Only dry runs call this, so that a real stop is not delayed. */
 export const describeRollback = (pool: Pool, { fleet, n }: Carrier): Promise<string> =>
   indexTransaction(pool, async (tx) => {
     const row = await readRollout(tx, fleet, n);

@@ -19,10 +19,10 @@ import { recheckAccepted } from "./flow-checks.ts";
 import { readStreams } from "./flow-streams.ts";
 import { readForecastCounts, readUsedDeclarations, withConfiguration } from "./forecasts.ts";
 
-/** `hosts` were reverted for these drops. */
+/** `hosts`: the hosts that were reverted because of these drops. */
 export type Drops = { allowances: Allowance[]; hosts: string[] };
 
-/** What `resume` would accept now. A person's pause alone needs no reason to resume, so it accepts nothing. */
+/** The drops that `resume` would accept now. Resuming from a manual pause alone needs no reason, so it accepts none. */
 export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
   const { fleet, n, policy, holds, ending } = row;
   const [isStopped, isHeld] = [(holds.threshold ?? holds.no_evidence) !== undefined, holds.data_flow !== undefined];
@@ -41,7 +41,10 @@ export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
   };
 }
 
-/** Allows the drops and the growth for the rest of the rollout. Hosts that were in doubt for them are checked again. */
+/**
+ * Allows the drops and the growth for the rest of the rollout. Hosts that were unconfirmed because of them are checked
+ * again.
+ */
 export async function acceptDrops(tx: Db, row: RolloutRow, now: Date): Promise<Drops> {
   const drops = await readDrops(tx, row);
   if (row.policy.dataFlow === undefined || drops.allowances.length === 0) return drops;
@@ -68,7 +71,10 @@ export async function applyDeclarations(tx: Db, row: RolloutRow, policy = row.po
   await setFlowPolicy(tx, row, own, [...(row.policy.dataFlow?.allowances ?? []), ...declared]);
 }
 
-/** A rollout that has ended cannot be resumed, so a drop that was declared in Git since counts for its retry. */
+/**
+ * A rollout that has ended cannot be resumed, so its retry picks up the drops that were declared in Git in the
+ * meantime.
+ */
 export async function refreshFlowPolicy(tx: Db, row: RolloutRow): Promise<void> {
   if (row.policy.dataFlow === undefined) return;
   const snapshot = await readSnapshot(tx);

@@ -8,7 +8,7 @@ import type { RolloutRow } from "../rollout/rollouts.ts";
 import { nextCheckMs } from "./flow-checks.ts";
 import { readDoubts } from "./wave-flow.ts";
 
-/** Hosts that passed earlier say nothing about the one in doubt now, so any doubt holds. */
+/** Any host in doubt holds a catch-up, because hosts that passed earlier are no evidence for it. */
 export async function readCatchUpFlowGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
   if (row.policy.dataFlow === undefined || (await nextCheckMs(db, row)) === null) return { is: "pass" };
   const doubts = await readDoubts(db, row);
@@ -16,7 +16,9 @@ export async function readCatchUpFlowGate(db: Db, row: RolloutRow): Promise<Gate
   return strictest([...verdicts, { is: "wait", untilMs: null }]);
 }
 
-/** For each of these hosts, what users have accepted of the changes that it is catching up with. */
+/**
+ * For each host, the data flow changes that users accepted in this catch-up and in the rollouts that the host missed.
+ */
 export async function readAccepted(
   db: Db,
   { fleet }: RolloutRow,
@@ -43,7 +45,7 @@ export async function readAccepted(
   return new Map(updated.rows.map(({ host, updatedMs }) => [host, acceptedFor(updatedMs, rollouts, drops)]));
 }
 
-/** The next round chooses its own control hosts, and no override carries over to it. */
+/** Clears a catch-up's comparison hosts and overrides, so that they do not carry over to the next round. */
 export async function endFlowRound(db: Db, { fleet }: RolloutRow): Promise<void> {
   await db.query(
     `with controls as (delete from flow_controls where fleet = $1 and n = 0),

@@ -1,4 +1,4 @@
-/** The control hosts of a wave: a few hosts of the fleet that it has not changed. */
+/** The comparison hosts of a wave: a few hosts of the fleet that the wave has not changed. */
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import type { Baseline } from "../../domain/rollout/data-flow-gate/baseline.ts";
 import type { Figures } from "../../domain/rollout/data-flow-gate/figures.ts";
@@ -8,14 +8,14 @@ import type { RolloutName } from "../rollout/rollout-name.ts";
 import { toArray } from "./figure-arrays.ts";
 
 export type WaveName = RolloutName & { k: number };
-/** Its samples count from `fromMs`. */
+/** Only the host's samples since `fromMs` are compared. */
 export type ComparisonHost = { host: string; isChanged: boolean; isPeer?: boolean; fromMs: number; baseline: Baseline };
 
-/** Control `c` has not been offered the change since it was chosen. */
+/** SQL: comparison host `c` has not been offered the change since it was chosen. */
 const IS_UNTOUCHED = `(select f.offered_at >= c.chosen_at from flow_checks f
   where (f.fleet, f.n, f.host) = (c.fleet, c.n, c.host)) is not true`;
 
-/** Reads the control hosts of all waves, because the hosts of ended waves are still compared. */
+/** Reads the comparison hosts of all waves, because the hosts of ended waves are still compared. */
 export async function readComparisonHosts(db: Db, { fleet, n }: RolloutName): Promise<ComparisonHost[]> {
   const { rows } = await db.query<ComparisonHost>(
     `select distinct on (host) host, is_changed as "isChanged", (extract(epoch from chosen_at) * 1000)::float8 as "fromMs", baseline
@@ -25,7 +25,10 @@ export async function readComparisonHosts(db: Db, { fleet, n }: RolloutName): Pr
   return rows;
 }
 
-/** For a rollout that has changed every host: those that are past their first check. */
+/**
+ * Reads changed hosts that are past their first check. They serve as comparison hosts once a rollout has changed every
+ * host.
+ */
 export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number): Promise<ComparisonHost[]> {
   const { rows } = await db.query<ComparisonHost>(
     `select host, true as "isChanged", true as "isPeer", (status->>'fromMs')::float8 as "fromMs", baseline from flow_checks
@@ -35,7 +38,7 @@ export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number
   return rows;
 }
 
-/** Removes hosts that the wave is changing now. Returns how many controls are left. */
+/** Removes hosts that the wave is changing now. Returns how many comparison hosts are left. */
 export async function dropComparisonHosts(
   tx: Db,
   { fleet, n, k }: WaveName,
@@ -55,15 +58,15 @@ type Search = { like: readonly Baseline[]; now: Date; limit: number };
 const MAX_EXPORTERS = 10;
 
 /**
- * Reporting hosts of the fleet. Those that share an exporter with the baselines `like` come first; among them, hosts that
- * the rollout changes last or never, and then those of earlier waves.
+ * Finds candidates among the fleet's reporting hosts. Hosts that share an exporter with the baselines `like` come
+ * first. Within each group, hosts that the rollout changes last or never come before the hosts of earlier waves.
  */
 export async function findComparisonHosts(
   db: Db,
   { fleet, n, k }: WaveName,
   { like, now, limit }: Search,
 ): Promise<Candidate[]> {
-  // How an exporter's row begins in a stored report.
+  // The prefix of each exporter's row in a stored report.
   const exporters = like.flatMap(({ signals }) =>
     signals.flatMap(({ signal, exporters: all }) => all.map(({ id }) => JSON.stringify([id, signal]).slice(0, -1))),
   );

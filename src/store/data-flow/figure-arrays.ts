@@ -1,4 +1,4 @@
-/** Figures as the `before` and `after` columns hold them: nine rates, then the queue and the memory. */
+/** The array format of the `before` and `after` columns: nine rates, then the queue fill and the memory in bytes. */
 import { SIGNALS } from "../../domain/data-flow/summary.ts";
 import type { Figures, Rates } from "../../domain/rollout/data-flow-gate/figures.ts";
 
@@ -27,6 +27,6 @@ export function fromArray(values: FigureArray): Figures {
   };
 }
 
-/** SQL for the figures of a group of rows: rates are summed, and the others are the highest. */
+/** SQL for the figures of a group of rows: the sum of each rate, and the maximum of queue fill and memory. */
 export const combined = (column: "before" | "after"): string =>
   `array[${Array.from({ length: RATES + 2 }, (_, at) => `${at < RATES ? "sum" : "max"}(${column}[${at + 1}])`).join(", ")}]`;

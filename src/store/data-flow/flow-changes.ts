@@ -5,10 +5,13 @@ import { topologyOf, type Topology } from "../../domain/data-flow/topology.ts";
 import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/data-flow-gate/flow-change.ts";
 import type { Db } from "../database.ts";
 
-/** Hashes. Null: the host has no configuration from Myriarch. */
+/** `before` and `after` are configuration hashes, or null if the host has no configuration from Myriarch. */
 export type ConfigPair = { before: string | null; after: string | null; keepsVersion: boolean };
 
-/** One for each pair. `rendered`: configurations that are not stored. Parsing is slow, so hold no lock. */
+/**
+ * Returns one change for each pair. `rendered` supplies configurations that are not stored. Parsing is slow, so do not
+ * call this under a lock.
+ */
 export async function readFlowChanges(
   db: Db,
   pairs: readonly ConfigPair[],

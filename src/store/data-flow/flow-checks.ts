@@ -1,4 +1,6 @@
-/** The data flow check of each target, and what it does to the target's attempt. Writers hold the rollout's row. */
+/**
+ * The data flow check of each target, and what it does to the target's attempt. Writers must lock the rollout's row.
+ */
 import { CONFIG_STATUS, type AttemptFlow } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import type { Baseline } from "../../domain/rollout/data-flow-gate/baseline.ts";
@@ -20,11 +22,11 @@ import { hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import { toArray } from "./figure-arrays.ts";
 
-/** The current attempt `a` of the check `f`. */
+/** SQL that joins check `f` to its target's current attempt `a`. */
 export const CURRENT_ATTEMPT = `cross join lateral (select * from attempts
   where (fleet, n, host) = (f.fleet, f.n, f.host) order by attempt desc limit 1) a`;
 
-/** SQL: as `findingOf`, for the check `f`. */
+/** The SQL equivalent of `findingOf`, for check `f`. */
 const FINDING = "concat_ws('; ', f.status->>'says', f.status->>'error')";
 
 export type NewCheck = { host: string; check: FlowCheck; baseline: Baseline | null };
@@ -96,7 +98,7 @@ export async function readHostPasts(db: Db, fleet: string, hosts: readonly strin
   return new Map(rows.map((row) => [row.host, row]));
 }
 
-/** Null: no check of the rollout is running. */
+/** When the rollout's next check is due. Null if no check is running. */
 export async function nextCheckMs(db: Db, { fleet, n }: RolloutName): Promise<number | null> {
   const { rows } = await db.query<{ at: Date | null }>(
     "select min(due_at) as at from flow_checks where fleet = $1 and n = $2 and due_at is not null",
@@ -122,7 +124,7 @@ export type DueCheck = {
   direction: Direction;
   since: Date;
   isMember: boolean;
-  /** Of a catch-up: the host has been offered something else since. */
+  /** Whether the host got another offer after this check started. Always false outside a catch-up. */
   isOvertaken: boolean;
 };
 
@@ -151,8 +153,9 @@ export type CheckResult = {
 };
 
 /**
- * Skips checks that another worker has written since they were read. Returns the hosts whose attempt has changed.
- * A regressed host returns to its last known good configuration, because that of a superseded rollout may be the cause.
+ * Skips checks that another worker has written since they were read. Returns the hosts whose attempt has changed. A
+ * regressed host returns to its last known good configuration, because the configuration from a superseded rollout may
+ * be the cause.
  */
 export async function writeChecks(
   tx: Db,
@@ -190,7 +193,10 @@ export async function writeChecks(
   return setFlows(tx, { fleet, n }, new Map(flows), now);
 }
 
-/** For a retry: hosts that kept the change get no new attempt, so the checks that the rollout's end cut short run again. */
+/**
+ * On a retry, restarts the checks that the end of the rollout interrupted. Hosts that kept the change get no new
+ * attempt that would start one.
+ */
 export async function restartChecks(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   const restart: Partial<FlowCheck> = { state: "checking", says: "", waitsFromMs: now.getTime(), sustainedMs: null };
   await tx.query(
@@ -204,7 +210,10 @@ export async function restartChecks(tx: Db, { fleet, n }: RolloutName, now: Date
   );
 }
 
-/** Starts the wait anew for the hosts whose doubt `resume` has accepted. A catch-up keeps the allowances with each check. */
+/**
+ * Restarts the checks of unconfirmed hosts whose drops `resume` has accepted. A catch-up keeps the allowances with each
+ * check.
+ */
 export async function recheckAccepted(
   tx: Db,
   { fleet, n }: RolloutName,

@@ -51,7 +51,7 @@ export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[])
   return samples;
 }
 
-/** Components that no longer exist are forgotten at this size. */
+/** The `active` column is reset above this size, which removes components that no longer exist. */
 const MAX_ACTIVE_BYTES = 8_000;
 
 /** A flagged silence counts only up to its limit, so that one outage does not hide the next. */
@@ -74,7 +74,7 @@ type Notable = Pick<FleetSample, "active"> & {
   quiet: Quiet | null;
 };
 
-/** `fleets`: one for each report. A row for each host would cost more than the sums do. */
+/** `fleets` has the fleet of each report's host, in order. An array is much cheaper than a result row for each host. */
 type Stored = { fleets: (string | null)[]; notable: Notable[] };
 
 async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Stored> {
@@ -127,7 +127,7 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
   return rows[0] ?? { fleets: [], notable: [] };
 }
 
-/** Null without traffic. */
+/** Items accepted per second. Null if the report shows no traffic. */
 function acceptedRate(report: FlowReport): number | null {
   if ("unavailable" in report || !hasTraffic(report)) return null;
   return perSecond(
@@ -176,7 +176,7 @@ export async function readFlowSamples(
   return samples;
 }
 
-/** However old the report is. A host that has never reported is not in the map. */
+/** Reads each host's latest report, however old it is. A host that has never reported is not in the map. */
 export async function readLatestFlow(db: Db, hosts: readonly string[]): Promise<Map<string, LatestFlow>> {
   if (hosts.length === 0) return new Map();
   const { rows } = await db.query<Row>("select host, at, report from flow_hosts where host = any($1::uuid[])", [hosts]);

@@ -15,14 +15,19 @@ import { readFlowChanges, type ConfigPair } from "./flow-changes.ts";
 
 type Gated = RolloutName & { policy: Pick<RolloutRow["policy"], "dataFlow">; isRevert?: boolean };
 
-/** A catch-up brings a state that is tested already, and a revert has no gates. */
+/**
+ * Catch-ups and reverts track no streams: a catch-up applies a state that is already tested, and a revert has no gates.
+ */
 const hasStreams = ({ n, policy, isRevert }: Gated): boolean =>
   n > 0 && policy.dataFlow !== undefined && isRevert !== true;
 
 /** Hosts differ in values far more often than in pipelines, so configurations of different lengths are read first. */
 const MAX_CONFIGS = 20;
 
-/** Does nothing if they are recorded already. Parsing is slow, so hold no lock. */
+/**
+ * Records the streams that the rollout touches, unless already recorded. Parsing is slow, so do not call this under a
+ * lock.
+ */
 export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
   if (!hasStreams(row) || (await readStreams(db, row)).length > 0) return;
   const { rows: pairs } = await db.query<ConfigPair>(
@@ -51,7 +56,7 @@ export async function readStreams(db: Db, row: Gated): Promise<StreamState[]> {
   return rows.map(({ stream, ...state }) => ({ ...stream, ...state }));
 }
 
-/** Reads every unchanged host while a stream is untested, so hold no lock. */
+/** Reads every unchanged host while a stream is untested, so do not call this under a lock. */
 export async function readTraffic(db: Db, row: RolloutRow, now: Date): Promise<Traffic> {
   const untested = (await readStreams(db, row)).filter(({ isTested }) => !isTested);
   if (untested.length === 0) return { unchanged: 0, hasChanged: false, streams: [] };
@@ -70,7 +75,7 @@ export async function readTraffic(db: Db, row: RolloutRow, now: Date): Promise<T
   };
 }
 
-/** For a rollout that is not planned yet. */
+/** Reads the active streams of connected hosts, for a rollout that is not planned yet. */
 export async function readActive(db: Db, hosts: readonly string[]): Promise<UnchangedHost[]> {
   const { rows } = await db.query<UnchangedHost>(
     "select host, active from flow_hosts h where host = any($1::uuid[]) and (select connected from agents where uid = h.host)",
@@ -79,7 +84,10 @@ export async function readActive(db: Db, hosts: readonly string[]): Promise<Unch
   return rows;
 }
 
-/** Call it when wave `k` has got its hosts. */
+/**
+ * Chooses the hosts to keep on the old state as the last carriers of untested streams. Call it after the hosts of wave
+ * `k` are assigned.
+ */
 export async function keepLastCarriers(tx: Db, { fleet, n }: RolloutName, k: number, traffic: Traffic): Promise<void> {
   if (traffic.streams.length === 0) return;
   const { rows } = await tx.query<{ host: string }>(

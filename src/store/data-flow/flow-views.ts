@@ -6,7 +6,7 @@ import { flowOf, isStalled, RATE_COLUMNS, readFlowSamples } from "./flow-reports
 
 export type FlowState = "reporting" | "stalled" | "unavailable" | "stale" | "not_reported";
 
-/** SQL for `flow_hosts h` behind an outer join. */
+/** SQL for the `FlowState` of `flow_hosts h`, which may come from an outer join. */
 const STATE = `case when h.host is null then 'not_reported'
   when h.at <= now() - interval '${FLOW_TIMING.staleAfterMs} ms' then 'stale'
   when h.rates is null then 'unavailable' when ${isStalled("h")} then 'stalled' else 'reporting' end`;
@@ -43,10 +43,13 @@ export async function readFleetFlow(db: Db, fleet: string): Promise<HostFlow[]> 
 export const hasHosts = async (db: Db, fleet: string): Promise<boolean> =>
   (await db.query("select from wanted where fleet = $1 limit 1", [fleet])).rowCount === 1;
 
-/** Among more hosts, the short reports even each other out. */
+/** Joins the reports of at most this many hosts. Across more hosts, the errors of short reports average out. */
 const MAX_JOINED_HOSTS = 200;
 
-/** After a change, a report covers a few seconds, which may fall between two scrapes. */
+/**
+ * Joins short reports with earlier ones. After a change, a report covers only a few seconds, which may fall between two
+ * scrapes.
+ */
 async function overLastMinute(db: Db, flows: readonly HostFlow[]): Promise<HostFlow[]> {
   const short = flows
     .flatMap(({ host, state, latest }) =>

@@ -4,7 +4,7 @@ import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { flowOf } from "./flow-reports.ts";
 
-/** For each host that has any: its latest report and the samples in `slots`, oldest first. */
+/** Reads each host's latest report and its samples in `slots`, oldest first. Hosts without reports are omitted. */
 export async function readSpreadSamples(
   db: Db,
   hosts: readonly string[],
@@ -23,7 +23,10 @@ export async function readSpreadSamples(
   );
 }
 
-/** `among`: its members that are in `hosts`. `changedMs`: when a rollout last ended. `isChanging`: one is open. */
+/**
+ * `among`: how many of the fleet's members are in `hosts`. `changedMs`: when a rollout last ended. `isChanging`: a
+ * rollout is open.
+ */
 export type FleetPast = { members: number; among: number; changedMs: number | null; isChanging: boolean };
 
 export async function readFleetPast(db: Db, fleet: string, hosts: readonly string[]): Promise<FleetPast | undefined> {

@@ -3,8 +3,8 @@ import type { ShownCheck } from "../../domain/rollout/data-flow-gate/wave-flow.t
 import { fromArray } from "./figure-arrays.ts";
 
 /**
- * SQL: the state of check `c` in wave `w`. As `endCheck`, which does not run after the rollout's end. The check of a
- * host in flight outlives an abort.
+ * SQL for the displayed state of check `c` in wave `w`. It mirrors `endCheck`, which does not run after the rollout has
+ * ended. The check of a host that is still updating continues after an abort.
  */
 export const SHOWN_STATE = `case when w.state in ('running', 'baking') or c.state not in ('checking', 'suspect', 'backend') then c.state
   when w.state = 'ended' and exists (select from rollouts r where (r.fleet, r.n) = (c.fleet, c.n) and r.finished_at is null) then c.state

@@ -22,7 +22,10 @@ import { SHOWN_STATE } from "./target-flow.ts";
 
 const NOTHING: GateFacts = { updated: 0, passed: 0, undecided: 0, whyNoEvidence: null };
 
-/** Waves without any are absent, which costs one index lookup. */
+/**
+ * Counts the hosts in doubt in each wave. Waves without such hosts are omitted, so the usual case costs one index
+ * lookup.
+ */
 export async function readDoubts(db: Db, { fleet, n }: RolloutName): Promise<Doubts[]> {
   const { rows } = await db.query<Doubts>(
     `select v.k, x.outage, x.unconfirmed, x.example, x.suspect, x.reverting, ${WAVE_SIZE} as size,
@@ -47,8 +50,9 @@ export async function readDoubts(db: Db, { fleet, n }: RolloutName): Promise<Dou
 }
 
 /**
- * For `resume`: overrides the gate for the waves whose doubts hold the rollout. Without any, it releases the hosts that
- * keep the old state, or else overrides the gate for the current wave. `hasAccepted`: the resume has settled the hold already.
+ * For `resume`: overrides the gate for the waves whose doubts hold the rollout. If there are no such waves, it releases
+ * the hosts that are kept on the old state, or else overrides the gate for the current wave. `hasAccepted`: this resume
+ * has already cleared the hold by accepting drops.
  */
 export async function waiveFlowGate(tx: Db, row: RolloutRow, hasAccepted: boolean): Promise<void> {
   const holding = (await readDoubts(tx, row)).filter((it) => decideOnDoubts(it, row.policy.threshold).is === "hold");
@@ -103,7 +107,7 @@ const NOTABLE: readonly FlowState[] = [
   "passed",
 ];
 
-/** By wave number. A wave without a check is absent. */
+/** The data flow results by wave number. Waves without checks are omitted. */
 export async function readWaveFlows(db: Db, { fleet, n, policy }: Checked): Promise<Map<number, WaveFlow>> {
   if (policy.dataFlow === undefined) return new Map();
   const states = await db.query<{
@@ -143,7 +147,10 @@ export async function readWaveFlows(db: Db, { fleet, n, policy }: Checked): Prom
   return flows;
 }
 
-/** For notifications, which quote no host's error: the result of the latest wave that has a check, with its name. */
+/**
+ * The name and result of the latest wave that has checks. It omits the host's error, which notifications must not
+ * quote.
+ */
 export async function readLatestWaveFlow(db: Db, row: Checked): Promise<(WaveFlow & { wave: string }) | undefined> {
   const latest = [...(await readWaveFlows(db, row))].toSorted(([a], [b]) => a - b).at(-1);
   if (latest === undefined) return undefined;

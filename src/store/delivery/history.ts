@@ -18,7 +18,7 @@ export async function insertPeriods(db: Db, periods: readonly (Period & { fleet:
   );
 }
 
-/** Oldest first. */
+/** Returns the periods oldest first. */
 export async function readPeriods(db: Db, fleet: string, fromMs: number, toMs: number): Promise<Period[]> {
   const { rows } = await db.query<Period>(
     `select ${COLUMNS} from flow_history where fleet = $1 and at >= $2 and at < $3 order by at`,

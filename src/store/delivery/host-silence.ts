@@ -38,7 +38,7 @@ export async function noteSilences(db: Db, hosts: readonly QuietHost[]): Promise
   return unusual.map(({ host }) => host);
 }
 
-/** `fleet` null: unassigned. */
+/** `fleet` is null for unassigned hosts. */
 export type Silences = { fleet: string | null; hosts: number; since: Date };
 
 export async function countNotReceiving(db: Db): Promise<Silences[]> {

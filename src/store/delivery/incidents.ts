@@ -8,7 +8,7 @@ import {
 } from "../../domain/delivery/incident.ts";
 import type { Db } from "../database.ts";
 
-/** `rollout`: the one with which the loss began, unless it was rolled back since. */
+/** `rollout`: the rollout during which the loss began. Null if there is none, or if it was rolled back. */
 export type OpenIncident = {
   fleet: string;
   losses: TracedLoss[];

@@ -1,4 +1,4 @@
-/** Reads whether a commit ordered a loss, and with which rollout a loss began. */
+/** Determines whether a loss of data is intended by a commit, and which rollout it began with. */
 import { setImmediate } from "node:timers/promises";
 import { findKnown, ROLLOUT_WINDOW, type Incident, type TracedLoss } from "../../domain/delivery/incident.ts";
 import { isConfigured, mayBeRemoved } from "../../domain/delivery/removed-streams.ts";
@@ -31,7 +31,7 @@ const candidates = (hashes: string): string =>
   `select array(select body from configs where hash in (${hashes}) and position(convert_to($2, 'utf8') in body) > 0
       limit ${MAX_PARSED}) as bodies, exists (select from (${hashes}) h where hash is not null) as "isKnown"`;
 
-/** A commit that waits has removed nothing yet. */
+/** SQL: some host runs its desired configuration. Until then, a commit has not removed any stream. */
 const HAS_REACHED_A_HOST =
   "exists (select from wanted w join agents a on a.uid = w.host where w.fleet = $1 and a.applied_config_hash = w.config_hash)";
 
@@ -53,7 +53,10 @@ async function isInAny(stream: Stream, bodies: readonly Buffer[]): Promise<boole
   return false;
 }
 
-/** A loss that lasts or returns keeps its rollout, unless it began anew with another. */
+/**
+ * Attributes each loss to a rollout. A continuing or recurring loss keeps its rollout, unless it began again during
+ * another one.
+ */
 export async function traceLosses(
   db: Db,
   fleet: string,
@@ -69,7 +72,7 @@ export async function traceLosses(
   return traced;
 }
 
-/** The newest change that reached a host around that time, and that the host still has. */
+/** The newest rollout that updated a host around `atMs`, and whose change that host still has. */
 async function readRolloutAt(db: Db, fleet: string, atMs: number): Promise<number | undefined> {
   const { rows } = await db.query<{ n: number }>(
     `select n from rollouts r where fleet = $1 and kind = 'change' and coalesce(finished_at, 'infinity') >= $2::timestamptz

@@ -17,7 +17,7 @@ import { retireRemoved, traceLosses } from "./loss-causes.ts";
 
 /** How long an API process may keep sums in memory. */
 export const SUMS_FLUSH_MS = 20_000;
-/** From the start of a minute until every process has stored every report that covers it. */
+/** The time from the start of a minute until every process has stored all reports that cover that minute. */
 export const SETTLED_AFTER_MS = MINUTE_MS + FLOW_TIMING.restEveryMs + SUMS_FLUSH_MS + 10_000;
 const LOCK = 7_319_100;
 
@@ -35,7 +35,7 @@ export async function storeSums(db: Db, sums: readonly MinuteSums[]): Promise<vo
 
 type Watched = { fleet: string; minuteMs: number; streams: Stream[]; incident: Incident | null };
 
-/** Does nothing while another process settles. */
+/** Processes the minutes whose sums are complete. Does nothing while another process is doing so. */
 export function settleMinutes(pool: Pool, now: Date): Promise<void> {
   return transaction(pool, async (tx) => {
     const { rows } = await tx.query<{ ours: boolean }>("select pg_try_advisory_xact_lock($1) as ours", [LOCK]);

@@ -11,8 +11,8 @@ type By = { by: string; reason: string };
 export type StateChange = "changed" | "already" | "unknown" | "last";
 
 /**
- * The node serves on and gets nothing new. `last`: no other node that takes copies answers, so nothing changed. Call it
- * inside a transaction.
+ * Starts draining a depot: it keeps serving, but gets no new copies. Returns `last`, and changes nothing, if no other
+ * active depot is reachable. Call it inside a transaction.
  */
 export async function drainDepot(tx: Db, nodeId: string, entry: By, now: Date): Promise<StateChange> {
   const state = await lockDepot(tx, nodeId);
@@ -41,7 +41,7 @@ export async function undrainDepot(tx: Db, nodeId: string, entry: By, now: Date)
 
 export type Cost = Leaving & { answers: boolean; names: Map<string, string[]> };
 
-/** How removing this depot would affect desired artifacts. Undefined: no such depot. */
+/** How removing this depot would affect desired artifacts. Undefined if there is no such depot. */
 export async function costOfLeaving(db: Db, nodeId: string, minCopies: number): Promise<Cost | undefined> {
   const known = await db.query<{ answers: boolean; others: number }>(
     `select d.answered_at is not null and d.error is null as answers, (select count(*)::int from depots o
@@ -55,7 +55,7 @@ export async function costOfLeaving(db: Db, nodeId: string, minCopies: number): 
   return { ...leaving, answers: node.answers, names: await releasesOf(db, [...leaving.lost, ...leaving.rare]) };
 }
 
-/** A copy elsewhere counts once its node has listed it, and while that node answers and stays. */
+/** SQL: a copy on another depot counts only if that depot has listed it, is reachable, and is not draining. */
 const COUNTS = "d.state = 'active' and d.error is null and c.seen_at <= d.answered_at";
 
 /** The desired artifacts on this depot. */
@@ -106,8 +106,8 @@ export async function lockDepot(tx: Db, nodeId: string): Promise<DepotRow["state
 }
 
 /**
- * Lets draining nodes go whose every artifact the others listed in this execution, at this generation. Call it inside a
- * transaction, at the end of an execution. Those that left.
+ * Removes each draining depot whose artifacts the other depots all listed in this replication run, at the current
+ * generation. Returns the removed IDs. Call it inside a transaction, at the end of the run.
  */
 export async function leaveDrained(
   tx: Db,
@@ -138,7 +138,7 @@ export async function leaveDrained(
   return left;
 }
 
-/** Whether every other active node that counts as answering answered in this execution, and there is one. */
+/** Whether there are other active, reachable depots, and all of them responded in this replication run. */
 async function othersTookPart(db: Db, nodeId: string, execution: string): Promise<boolean> {
   const { rows } = await db.query<{ others: number; missed: number }>(
     `select count(*)::int as others, count(*) filter (where execution is distinct from $2)::int as missed

@@ -3,7 +3,7 @@ import type { MissingCopy } from "../../domain/depot/explain-node.ts";
 import type { Db } from "../database.ts";
 import { releasesOf } from "./replication-history.ts";
 
-/** Wanted digests with their size, and each node with the number of its disks that are well. */
+/** CTEs: `w` has the desired digests with their sizes, and `nodes` has each depot with its number of healthy disks. */
 const WANTED = `
   w as materialized (select sha256, min(size_bytes)::float8 as bytes from artifacts where wanted group by sha256),
   nodes as materialized (select node_id, state, answered_at is not null and error is null as answers,
@@ -99,7 +99,10 @@ export async function missingOn(
 export type MatrixRow = {
   sha256: string;
   names: string[];
-  /** One character per node, in the order of the nodes: `#` every disk that is well, `+` some, `-` none, `?` it does not answer. */
+  /**
+   * One character per depot, in the order of `nodes`: `#` on every healthy disk, `+` on some, `-` on none, `?` the
+   * depot is unreachable.
+   */
   cells: string;
 };
 

@@ -20,9 +20,9 @@ export type DepotRow = {
   unansweredSince: Date | null;
   /** Set while the depot is draining. */
   drain: { by: string; reason: string; at: string } | null;
-  /** How far its findings were read. */
+  /** The position up to which the depot's disk findings have been recorded. */
   findingsRead: FindingsMark | null;
-  /** Why it did not answer, or did not accept our configuration; null when it did. */
+  /** Why the depot was unreachable or rejected our configuration. Null if the last request succeeded. */
   error: string | null;
   generation: number | null;
   disks: { path: string; state: string; freeBytes: number | null }[];
@@ -35,7 +35,7 @@ const SELECT = `
     (select count(*)::int from copies c where c.node_id = d.node_id) as copies
   from depots d`;
 
-/** Nodes that are not removed, by id. */
+/** Lists the depots that are not removed, ordered by ID. */
 export async function listDepots(db: Db): Promise<DepotRow[]> {
   return (await db.query<DepotRow>(`${SELECT} where d.state <> 'removed' order by d.node_id`)).rows;
 }
@@ -67,7 +67,7 @@ export async function registerDepot(db: Db, depot: Registration): Promise<boolea
 
 export type WantedSet = { epoch: string; generation: number; artifacts: string[]; sizes: number[] };
 
-/** The generation of the wanted set: the same epoch and generation are the same set. */
+/** The epoch and generation, which together identify the desired set of artifacts. */
 export async function readGeneration(db: Db): Promise<{ epoch: string; generation: number }> {
   const { rows } = await db.query<{ epoch: string; generation: number }>(
     "select i.epoch, c.generation::float8 as generation from installation i cross join artifact_config c",
@@ -76,7 +76,7 @@ export async function readGeneration(db: Db): Promise<{ epoch: string; generatio
   return rows[0];
 }
 
-/** The wanted set and its generation, from one snapshot. */
+/** Reads the desired set and its generation in one statement, so that they match. */
 export async function readWantedSet(db: Db): Promise<WantedSet> {
   const { rows } = await db.query<WantedSet>(
     `select i.epoch, c.generation::float8 as generation,
@@ -91,7 +91,7 @@ export async function readWantedSet(db: Db): Promise<WantedSet> {
   return row;
 }
 
-/** Opens the record of an execution. Repeating it changes nothing. Old records go; their work goes with them. */
+/** Records the start of a replication run, and prunes old runs with their transfers. Idempotent. */
 export async function openExecution(
   db: Db,
   execution: { id: string; cause: string; epoch: string; generation: number },
@@ -124,7 +124,7 @@ export async function depotAnswered(
     "select error from depots where node_id = $1 and state <> 'removed' for update",
     [nodeId],
   );
-  if (before.rows[0] === undefined) return; // removed while it was asked
+  if (before.rows[0] === undefined) return; // The depot was removed during the request.
   await tx.query(
     `update depots set answered_at = now(), error = null, unanswered_since = null, generation = $2, execution = $3,
        disks = $4 where node_id = $1`,
@@ -132,7 +132,7 @@ export async function depotAnswered(
   );
   if (before.rows[0].error !== null)
     await noteHistory(tx, [{ kind: "answering", at: new Date(), node: nodeId, sha256: null, detail: {} }]);
-  // only what changed is written: an execution that finds nothing new writes nothing
+  // Write only the copies that changed.
   await tx.query(
     `with listed as materialized
          (select decode(c.sha256, 'hex') as sha256, c.disks from unnest($2::text[], $3::int[]) as c (sha256, disks)),
@@ -163,7 +163,7 @@ export async function depotSilent(db: Db, nodeId: string, error: string): Promis
   await notify(db, CHANNELS.artifacts, nodeId);
 }
 
-/** A copy that an acknowledged put or copy made: it counts from now on, at the generation it was made at. */
+/** Records a copy after the depot has acknowledged its upload or transfer. */
 export async function copyMade(db: Db, nodeId: string, sha256: string, disks: number): Promise<void> {
   await db.query(
     `insert into copies (node_id, sha256, disks)
@@ -173,7 +173,10 @@ export async function copyMade(db: Db, nodeId: string, sha256: string, disks: nu
   );
 }
 
-/** Facts for the plan: the nodes that answered this execution, the wanted artifacts, who has them, where they are staged. */
+/**
+ * The planner's input: the depots that responded in this run, and each desired artifact with its depots and staging
+ * hosts.
+ */
 export async function planFacts(db: Db, execution: string): Promise<{ nodes: Answering[]; wanted: Wanted[] }> {
   const nodes = await db.query<Answering>(
     `select node_id as id, zone, state = 'draining' as draining from depots
@@ -191,7 +194,7 @@ export async function planFacts(db: Db, execution: string): Promise<{ nodes: Ans
   return { nodes: nodes.rows, wanted: wanted.rows };
 }
 
-/** Stores the plan as rows. A repeated activity finds it there and keeps it. */
+/** Stores the plan as rows. If the activity is retried, the existing rows are kept. */
 export async function savePlan(tx: Db, execution: string, work: readonly Work[]): Promise<void> {
   const rows = work.map((w, ord) => ({ node: w.node, sha256: w.sha256, kind: w.kind, source: w.source, ord }));
   await tx.query(
@@ -234,7 +237,7 @@ export type WorkOutcome =
   | { state: "done"; bytes: number; tries: number; usedSource: string }
   | { state: "failed"; tries: number; code: string; message: string };
 
-/** Ends one piece of work and wakes whoever waits for it. */
+/** Records the outcome of one transfer, and wakes the transfers that wait for it. */
 export async function endWork(
   db: Db,
   key: { execution: string; nodeId: string; sha256: string },
@@ -259,7 +262,7 @@ export async function endWork(
   await notify(db, CHANNELS.artifacts, key.sha256);
 }
 
-/** Nodes that have the artifact by now in this execution, with the number of copies each has sent in it. */
+/** The depots in this replication run that have the artifact, each with the number of copies it has sent in the run. */
 export async function sourcesOf(
   db: Db,
   execution: string,
@@ -275,7 +278,10 @@ export async function sourcesOf(
   return rows;
 }
 
-/** That node, when it answered this execution and has the artifact. Unlike `sourcesOf` it costs the same however large the plan is. */
+/**
+ * Returns the depot if it responded in this run and has the artifact. Unlike `sourcesOf`, its cost does not grow with
+ * the plan.
+ */
 export async function sourceAt(
   db: Db,
   { execution, nodeId, sha256 }: { execution: string; nodeId: string; sha256: string },
@@ -297,12 +303,12 @@ export type ExecutionResult = {
   bytes: number;
   lost: number;
   released: number;
-  /** Per answering node: wanted artifacts that it has after the execution. */
+  /** For each depot that responded: the number of desired artifacts that it has after the run. */
   have: Record<string, number>;
   want: number;
 };
 
-/** Closes the record of an execution with what it did, counted from rows. */
+/** Records the end of a replication run, with totals computed from its transfers. */
 export async function closeExecution(
   db: Db,
   id: string,
@@ -343,7 +349,7 @@ export type ExecutionRow = {
   result: Record<string, unknown> | null;
 };
 
-/** The newest executions, newest first. */
+/** The latest replication runs, newest first. */
 export async function listExecutions(db: Db, limit: number): Promise<ExecutionRow[]> {
   const { rows } = await db.query<ExecutionRow>(
     `select id, cause, generation::float8 as generation, state, started_at as "startedAt", finished_at as "finishedAt", result
@@ -353,7 +359,7 @@ export async function listExecutions(db: Db, limit: number): Promise<ExecutionRo
   return rows;
 }
 
-/** Nodes with work in an execution, with the staging host of their puts. */
+/** The depots that have transfers in a replication run. For uploads, `source` is the staging host. */
 export async function plannedNodes(
   db: Db,
   execution: string,
@@ -376,7 +382,7 @@ export async function failPuts(db: Db, execution: string, holder: string): Promi
   for (const sha256 of new Set(ended.rows.map((row) => row.sha256))) await notify(db, CHANNELS.artifacts, sha256);
 }
 
-/** Ends pending work of a node as failed. */
+/** Marks a depot's pending transfers of this kind as failed. */
 export async function failPending(db: Db, execution: string, nodeId: string, kind: WorkRow["kind"]): Promise<void> {
   const ended = await db.query<{ sha256: string }>(
     `update replication_work set state = 'failed', error_code = 'internal', error_message = 'the transfer activity ended without a result'

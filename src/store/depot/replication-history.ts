@@ -20,13 +20,13 @@ export type HistoryKind = Happened | FindingKind | "silent" | "answering" | "dra
 export type HistoryEntry = {
   kind: HistoryKind;
   at: Date;
-  /** Null: of an artifact as a whole. */
+  /** Null if the event is about an artifact, and not about one depot. */
   node: string | null;
-  /** Null: of a node as a whole. */
+  /** Null if the event is about a depot, and not about one artifact. */
   sha256: string | null;
   detail: Record<string, unknown>;
 };
-/** Kept at most; the oldest go. */
+/** The maximum number of history entries. The oldest are deleted first. */
 const KEPT = 20_000;
 
 /** Appends to the history, with one web UI event per entry. Call it inside a transaction. */
@@ -45,7 +45,7 @@ export async function noteHistory(tx: Db, entries: readonly HistoryEntry[]): Pro
 /** The event limit per change. After this many, the web UI reloads everything anyway. */
 const MOST_EVENTS = 50;
 
-/** The newest first, those before `before` only. */
+/** Returns entries newest first. `before` is an exclusive upper bound on the entry ID. */
 export async function readHistory(
   db: Db,
   of: { sha256?: string; node?: string; before?: bigint | undefined; limit: number },
@@ -60,8 +60,8 @@ export async function readHistory(
 }
 
 /**
- * Counts per digest. A copy is whole on a node when it is on as many disks as are well there; a disk that failed is the
- * node's trouble, and shown there.
+ * SQL for the copy counts of each digest. A depot's copy is complete when it is on as many disks as the depot has
+ * healthy ones. A failed disk is reported for the depot, not for each artifact.
  */
 const COUNTS = `
   with nodes as materialized (
@@ -130,7 +130,7 @@ type Change = {
   it: CopyCounts;
   from: ReplicationHealth | undefined;
   to: ReplicationHealth;
-  /** The problem was reported. */
+  /** Whether users were notified of the artifact's current problem. */
   told: boolean;
 };
 const toldAfter = (from: ReplicationHealth | undefined, to: ReplicationHealth, told: boolean): boolean =>
@@ -165,7 +165,7 @@ const TOLD = {
   replicated: undefined,
 } as const satisfies Record<Happened, string | undefined>;
 
-/** One for all artifacts that changed together: a depot that dies is one occasion, not thousands. */
+/** Sends one notification for all artifacts that changed together, so that a failed depot does not cause thousands. */
 async function notifyOf(tx: Db, kind: Happened, entries: readonly HistoryEntry[], at: Date): Promise<void> {
   const artifacts = entries.flatMap(({ detail }) => detail["artifacts"] as string[]);
   const toldAs = TOLD[kind];
@@ -225,7 +225,7 @@ export async function noteFindings(tx: Db, node: string, found: NonNullable<Node
   });
 }
 
-/** By digest: `otelcol 0.162.0 linux_amd64` of each wanted artifact with these bytes. */
+/** Maps each digest to the names of its artifacts, such as `otelcol 0.162.0 linux_amd64`. */
 export async function releasesOf(db: Db, digests: readonly string[]): Promise<Map<string, string[]>> {
   const { rows } = await db.query<{ sha256: string; names: string[] }>(
     `select encode(sha256, 'hex') as sha256,

@@ -1,4 +1,4 @@
-/** Requests to updaters and their responses. All times are the database's. */
+/** Requests to updaters and their responses. All times come from the database's clock. */
 import { CHANNELS } from "../../domain/channels.ts";
 import { LIMITS, type HostRequest, type HostResponse, type LogLine } from "../../domain/diagnostics/wire.ts";
 import type { Db } from "../database.ts";
@@ -6,7 +6,7 @@ import { jsonb } from "../jsonb.ts";
 
 export type AddressedRequest = { id: string; updater: string; request: HostRequest };
 
-/** `forMs`: a request that was not sent by then is never sent. */
+/** A request expires if it is not sent within `forMs`. */
 export async function addRequests(db: Db, requests: readonly (AddressedRequest & { forMs: number })[]): Promise<void> {
   if (requests.length === 0) return;
   await db.query(
@@ -42,7 +42,10 @@ export async function claimRequests(
 
 export type AddressedResponse = { id: string; updater: string; response: HostResponse };
 
-/** Only the first response counts, and only from the updater that was asked. Wakes whatever waits for it. */
+/**
+ * Stores responses and wakes their waiters. Only the first response to a request counts, and only from the updater that
+ * was asked.
+ */
 export async function storeResponses(db: Db, responses: readonly AddressedResponse[]): Promise<void> {
   if (responses.length === 0) return;
   const { rows } = await db.query<{ id: string; attempt: object | null }>(
@@ -57,7 +60,7 @@ export async function storeResponses(db: Db, responses: readonly AddressedRespon
   if (ofFailures.length > 0) await keepFailureLogs(db, ofFailures);
 }
 
-/** A host keeps the lines of this many attempts. */
+/** How many attempts' failure logs are kept for each host. */
 const KEPT_ATTEMPTS = 5;
 
 async function keepFailureLogs(db: Db, requests: readonly string[]): Promise<void> {
@@ -79,7 +82,10 @@ async function keepFailureLogs(db: Db, requests: readonly string[]): Promise<voi
   );
 }
 
-/** Deletes the row, so that log lines do not stay in the database. Undefined: no response yet. */
+/**
+ * Returns the response and deletes its row, so that log lines do not stay in the database. Undefined if there is no
+ * response yet.
+ */
 export async function takeResponse(db: Db, id: string): Promise<HostResponse | undefined> {
   const { rows } = await db.query<{ response: HostResponse }>(
     "delete from host_requests where id = $1 and response is not null returning response",
@@ -93,7 +99,7 @@ export const pruneRequests = (db: Db): Promise<unknown> =>
 
 export type FailureLog = { fleet: string; n: number; attempt: number; error: string; keptAt: Date; lines: LogLine[] };
 
-/** Newest first. */
+/** Returns the logs newest first. */
 export async function readFailureLogs(db: Db, host: string): Promise<FailureLog[]> {
   const { rows } = await db.query<FailureLog>(
     `select fleet, n, attempt, a.error, l.kept_at as "keptAt", l.lines

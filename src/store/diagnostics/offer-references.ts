@@ -1,4 +1,4 @@
-/** The rows of the reference check of an offer. */
+/** Reads and writes the state of the check that a host can resolve the references in an offered configuration. */
 import { agentChangePayloads } from "../../domain/agents/agent-change.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
@@ -10,8 +10,9 @@ import { HAS_DIAGNOSTICS, readAdded, type ConfigChange } from "./references.ts";
 export type OfferReferences = ReferenceFacts & { offer: string; host: string; recipient: string; updater: string };
 
 /**
- * Only offers that may add a reference, and whose host has a connected updater that can check it. A new host's
- * configuration can be due before its updater has read the collector's UID; name and credential then identify the updater.
+ * Returns only offers that may add a reference, and whose host has a connected updater that can check it. A new host's
+ * configuration can be due before its updater has read the collector's UID; name and credential then identify the
+ * updater.
  */
 export async function readOfferReferences(db: Db, offers: readonly string[]): Promise<OfferReferences[]> {
   if (offers.length === 0) return [];
@@ -42,7 +43,7 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
   return rows.map((row) => ({ ...row, added: addedBy(row) }));
 }
 
-/** The next evaluation fails the attempts of these offers. */
+/** Marks unsent offers as having an unresolved reference. The next evaluation then fails their attempts. */
 export async function markUnresolved(
   tx: Db,
   refused: readonly { offer: string; host: string; cause: string }[],

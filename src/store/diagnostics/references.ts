@@ -23,7 +23,7 @@ export async function storeReports(db: Db, byUpdater: ReadonlyMap<string, Refere
   );
 }
 
-/** Hexadecimal hashes. */
+/** Both fields are configuration hashes in hexadecimal. */
 export type ConfigChange = { fromConfig: string | null; toConfig: string | null };
 type Bodies = ReadonlyMap<string, Uint8Array>;
 
@@ -56,7 +56,7 @@ function referencesIn(body: Uint8Array | undefined): string[] {
 
 type SharedReport = { report: ReferenceReport; hosts: UnresolvedReference["hosts"] };
 
-/** Each distinct report once. Hosts whose updaters report no references are left out. */
+/** Groups the hosts by their updater's report. Hosts whose updaters report no references are left out. */
 export async function readReferenceReports(db: Db, hosts: readonly string[]): Promise<SharedReport[]> {
   const { rows } = await db.query<SharedReport>(
     `select r.report, jsonb_agg(jsonb_build_object('host', h.host, 'hostName', u.host_name)) as hosts

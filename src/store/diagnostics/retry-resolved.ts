@@ -1,4 +1,7 @@
-/** Retries first configurations that were refused for a reference, once the host's report no longer lacks it. */
+/**
+ * Retries a host's first configuration that failed on an unresolved reference, once the host reports that it can
+ * resolve it.
+ */
 import { isWorthRetrying } from "../../domain/diagnostics/reference-check.ts";
 import type { ReferenceReport } from "../../domain/diagnostics/wire.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
@@ -13,7 +16,7 @@ export async function retryResolved(pool: Pool, now: Date): Promise<void> {
   for (const fleet of new Set((await readResolved(pool, null)).map((it) => it.fleet)))
     await transaction(pool, async (tx) => {
       const row = await readRollout(tx, fleet, 0, "update");
-      // Again under the lock, because each replica does this.
+      // Read again under the lock, because another replica may have retried these hosts already.
       const hosts = (await readResolved(tx, fleet)).flatMap((it) => it.hosts);
       if (row === undefined || hosts.length === 0) return;
       await changeRollout(tx, row, now, async () => {

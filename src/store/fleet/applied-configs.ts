@@ -18,8 +18,8 @@ const APPLIED_HASH = "case when a.remote_config_status = 1 then a.remote_config_
 const RECENT_ROLLOUTS = 20;
 
 /**
- * An outdated configuration is traced through the newest rollout that names it for this host: as the change, or as the
- * last known good state to roll back to.
+ * SQL for the commit of an outdated configuration. It comes from the newest rollout that has this configuration for the
+ * host, either as the change or as the last known good state to roll back to.
  */
 const OUTDATED_COMMIT = `select t.commit from (select (
     select case when to_config_hash = h.hash then r.commit
@@ -27,7 +27,9 @@ const OUTDATED_COMMIT = `select t.commit from (select (
       from targets where fleet = $1 and n = r.n and host = h.uid) as commit from recent r) t
    where t.commit is not null limit 1`;
 
-/** The desired commit first, then the largest groups. */
+/**
+ * Groups a fleet's hosts by the commit of their configuration. The desired commit comes first, then the largest groups.
+ */
 export async function countByCommit(pool: Pool, fleet: string): Promise<CommitGroup[]> {
   const groups: CommitGroup[] = [];
   for (const group of await countByHead(pool, fleet)) {
@@ -37,7 +39,7 @@ export async function countByCommit(pool: Pool, fleet: string): Promise<CommitGr
     if (same === undefined) groups.push({ ...group, commit, subject, author });
     else {
       same.hosts += group.hosts;
-      // Two heads with the same configurations. Hosts may share them, so the sum could be too high.
+      // Both groups come from the same change and may share configurations, so a sum could be too high.
       same.configurations = Math.max(same.configurations, group.configurations);
     }
   }

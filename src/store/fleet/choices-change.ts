@@ -85,7 +85,10 @@ async function record(
   await appendAudit(tx, { ...entry, detail: { ...detail, ...done } }, at);
 }
 
-/** A refusal changes nothing else: it is written after the transaction has gone. */
+/**
+ * Runs `work` in a transaction. If the request is rejected, writes the audit entry after the rollback, so that it
+ * persists.
+ */
 async function auditingRefusals<T>(
   pool: Pool,
   { fleet, by }: ChoiceRequest,

@@ -8,7 +8,7 @@ export type ChoosableVersion = {
   version: string;
   /** The platforms with a verified, stored archive, such as `linux_amd64`. Others are fetched on demand. */
   platforms: string[];
-  /** Collectors of the fleet that report it. */
+  /** The number of the fleet's collectors that report this version. */
   hosts: number;
   revoked: { at: string; by: string; reason: string } | null;
 };
@@ -16,7 +16,8 @@ export type ChoosableVersion = {
 type Brought = { fleet: string; n: number; toVersion: string | null };
 
 /**
- * Who chose the version of an attempt. For a catch-up (n = 0), that of the earlier rollout. Null if it was not chosen.
+ * Who chose the version of an attempt. A catch-up (n = 0) uses the latest rollout of that version. Null if the version
+ * was not a version choice.
  */
 export async function readChosen(
   db: Db,
@@ -31,7 +32,9 @@ export async function readChosen(
   return by === null ? null : { by, at: at?.toISOString() ?? "", reason: reason ?? "" };
 }
 
-/** Newest first. A range also allows versions that the server has not heard of. */
+/**
+ * The known versions that the fleet allows, newest first. A range also allows unknown versions, which are not listed.
+ */
 export async function choosableVersions(
   db: Db,
   { fleet, distribution, frame }: { fleet: string; distribution: string; frame: Frame },

@@ -16,7 +16,7 @@ export async function readChoices(db: Db): Promise<Choices> {
   return new Map(rows.map((row) => [row.fleet, toChoice(row)]));
 }
 
-/** With the name of a fleet: one person at a time chooses for it, also when there is no row to lock. */
+/** Combined with the fleet's name, this advisory lock serializes version choices even when there is no row to lock. */
 const LOCK = 7_319_046;
 
 /** One fleet's choice, locked until the caller's transaction ends. */
@@ -47,17 +47,20 @@ export async function deleteChoice(tx: Db, fleet: string): Promise<void> {
   await tx.query("delete from version_choices where fleet = $1", [fleet]);
 }
 
-/** Pages read the fleet again. */
+/** Emits an event that makes the web UI reload the fleet. */
 export const tellChoice = (tx: Db, fleet: string, data: Record<string, unknown>): Promise<void> =>
   appendEvent(tx, `fleet:${fleet}`, { fleet, ...data });
 
-/** The choice and the commit that a plan was made for, if both are still current. */
+/**
+ * Returns the fleets whose plan is still valid: either the fleet allows no version choice, or the planned commit and
+ * choice are still current.
+ */
 export async function unchangedFleets(
   tx: Db,
   commit: string,
   planned: readonly { fleet: string; choice: string | null; isFramed: boolean }[],
 ): Promise<Set<string>> {
-  // One statement: an apply that drops choices is seen as a whole, or not at all.
+  // Use one statement, so that a new commit and the choices that it drops are seen together.
   const { rows } = await tx.query<{ commit: string | null; ids: Record<string, string> }>(
     `select g.applied_commit as commit, coalesce((select jsonb_object_agg(fleet, id::text) from version_choices
         where fleet = any($1)), '{}') as ids from gitops_state g`,
@@ -73,7 +76,7 @@ export async function unchangedFleets(
 export type DroppedChoice = {
   /** The fleet whose hosts are affected. */
   fleet: string;
-  /** The fleet that it was made for: another name after a rename. */
+  /** The fleet that the choice was made for. It differs from `fleet` after a rename. */
   chosenFor: string;
   version: string;
   by: string;
@@ -82,7 +85,7 @@ export type DroppedChoice = {
   because: string;
   commit: string;
   droppedAt: string;
-  /** Nothing was planned since. */
+  /** True until the fleet is next planned. */
   isOpen: boolean;
 };
 
@@ -97,7 +100,10 @@ export async function readDropped(db: Db): Promise<Map<string, DroppedChoice>> {
   );
 }
 
-/** Why the next change of these fleets must take no host down, by fleet. */
+/**
+ * Describes the dropped choice of each fleet that has not been planned since. That fleet's next change must not
+ * downgrade any host.
+ */
 export async function readOpenDrops(db: Db): Promise<Map<string, string>> {
   const dropped = await readDropped(db);
   return new Map(
@@ -107,7 +113,7 @@ export async function readOpenDrops(db: Db): Promise<Map<string, string>> {
   );
 }
 
-/** Their next change was planned, or none was needed: from now on they are like any other fleet. */
+/** Ends the downgrade protection of these fleets. Call it once their next change is planned, or none is needed. */
 export async function closeDrops(tx: Db, fleets: readonly string[]): Promise<void> {
   if (fleets.length > 0)
     await tx.query("update dropped_choices set is_open = false where fleet = any($1) and is_open", [fleets]);

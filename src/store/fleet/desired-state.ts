@@ -17,9 +17,9 @@ export type PlanAgent = FleetAgent & {
   /** Hexadecimal hash of the Myriarch configuration that it reports as applied. */
   appliedConfig: string | null;
   hasConfig: boolean;
-  /** Its effective configuration has a receiver. */
+  /** Whether the collector's effective configuration has a receiver. */
   receivesData?: boolean;
-  /** Its container image sets its version, so the server gives it none. */
+  /** Whether the container image sets the collector's version. The server then assigns none. */
   hasImageVersion?: boolean;
   unhealthy: string[];
   /** The hash of the available components, in hexadecimal. */
@@ -28,13 +28,13 @@ export type PlanAgent = FleetAgent & {
   lastSeenAt: Date;
 };
 
-/** Every collector; with a host name those that claim it, whatever its case. */
+/** Reads all collectors, or only those that report `hostName`, ignoring case. */
 export const readPlanAgents = (db: Db, hostName?: string): Promise<PlanAgent[]> =>
   hostName === undefined ? readAgents(db, "true", []) : readAgents(db, "lower(a.host_name) = lower($1)", [hostName]);
 
 type AgentScope = { hosts?: readonly string[]; names?: readonly string[]; fleets?: readonly string[] };
 
-/** These collectors, those with these names and those planned into these fleets, each with all that share its name. */
+/** Reads the collectors that match by UID, host name or fleet, plus any others that share a host name with them. */
 export async function readAgentsOf(db: Db, { hosts = [], names = [], fleets = [] }: AgentScope): Promise<PlanAgent[]> {
   if (hosts.length + names.length + fleets.length === 0) return [];
   return readAgents(
@@ -72,7 +72,7 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
   return rows.map(({ credentialName, ...row }) => (credentialName === null ? row : { ...row, credentialName }));
 }
 
-/** The hosts of these fleets, as they were planned last. */
+/** The hosts of these fleets, according to the last plan. */
 export async function fleetMembers(db: Db, fleets: readonly string[]): Promise<{ host: string; fleet: string }[]> {
   const { rows } = await db.query<{ host: string; fleet: string }>(
     "select host, fleet from wanted where fleet = any($1) order by host",
@@ -81,7 +81,7 @@ export async function fleetMembers(db: Db, fleets: readonly string[]): Promise<{
   return rows;
 }
 
-/** The snapshot of a commit that was applied once. */
+/** The snapshot of any applied commit, current or past. Undefined if it is not retained. */
 export async function readSnapshotOf(db: Db, commit: string): Promise<Snapshot | undefined> {
   const { rows } = await db.query<Omit<Snapshot, "generation"> & { generation: bigint }>(
     "select commit, generation, author, subject, objects from snapshots where commit = $1",
@@ -93,13 +93,19 @@ export async function readSnapshotOf(db: Db, commit: string): Promise<Snapshot |
 
 const CONFIGS_LOCK = 7_319_062;
 
-/** Until the transaction ends, no plan relies on a stored configuration that it does not refer to yet. False if one does. */
+/**
+ * Blocks `putConfigs` until the transaction ends, so that unused configurations can be deleted safely. False if a plan
+ * is storing configurations now.
+ */
 export async function tryLockConfigs(tx: Db): Promise<boolean> {
   const { rows } = await tx.query<{ ours: boolean }>("select pg_try_advisory_xact_lock($1) as ours", [CONFIGS_LOCK]);
   return rows[0]?.ours === true;
 }
 
-/** Keeps rendered bytes under their hash, with what they ask of a collector. Retention spares them until the transaction ends. */
+/**
+ * Stores rendered configurations by hash, with the components and references that they need. Retention cannot delete
+ * them until the transaction ends.
+ */
 export async function putConfigs(db: Db, configs: ReadonlyMap<string, Uint8Array>): Promise<void> {
   if (configs.size === 0) return;
   await db.query("select pg_advisory_xact_lock_shared($1)", [CONFIGS_LOCK]);
@@ -139,7 +145,7 @@ export type DesiredState = {
   commit: string;
   /** Null keeps the stored one, which a running rollout may still need. */
   failureDomain?: string | null;
-  /** Why it is left as it is; null: nothing keeps it from moving. */
+  /** Why the planner skips this host. Null if the host can be updated. */
   left: { code: string; message: string } | null;
 };
 
@@ -157,7 +163,10 @@ export const isDesired = (row: DesiredState | null, it: DesiredState): boolean =
   row.left?.code === it.left?.code &&
   row.left?.message === it.left?.message;
 
-/** Writes what these hosts should have. `since` moves only when version or configuration do. A host that has gone gets no row. */
+/**
+ * Writes the desired state of these hosts, skipping deleted ones. `since` changes only with the version or
+ * configuration.
+ */
 export async function writeDesired(tx: Db, rows: readonly DesiredState[], now: Date): Promise<void> {
   if (rows.length === 0) return;
   const json = jsonb(rows);

@@ -102,11 +102,11 @@ export type NewestRollout = RollbackCounts & {
   createdAt: Date;
   finishedAt: Date | null;
   regressed: number;
-  /** Current attempts. Phases without any are absent. */
+  /** The number of current attempts in each phase. Empty phases are omitted. */
   counts: Partial<Record<Phase, number>>;
 };
 
-/** The newest rollout of a change of each fleet. */
+/** Each fleet's newest rollout, excluding catch-up. */
 export async function newestRollouts(db: Db): Promise<NewestRollout[]> {
   const { rows } = await db.query<NewestRollout>(
     `select r.*, (select coalesce(jsonb_object_agg(phase, count), '{}') from (select phase, sum(count) as count

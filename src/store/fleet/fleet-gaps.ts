@@ -37,7 +37,7 @@ export async function countGaps(db: Db, now: Date): Promise<FleetGap[]> {
   return rows;
 }
 
-/** `fleet` null: unassigned. */
+/** `fleet` is null for unassigned hosts. */
 export type Stalls = { fleet: string | null; hosts: number; since: Date };
 
 export async function countStalls(db: Db): Promise<Stalls[]> {

@@ -15,8 +15,8 @@ const columnsOf = (placed: readonly Placement[]): [string[], (string | null)[]] 
 ];
 
 /**
- * Those that are in another fleet so far. Their rows stay locked, so a second planner finds them moved. An ephemeral host
- * that has left is no loss.
+ * Returns the hosts that are about to leave their current fleet. It locks their rows, so that a second planner finds
+ * them already moved. Ephemeral hosts that have gone are ignored.
  */
 export async function lockLeavers(tx: Db, placed: readonly Placement[]): Promise<Leaver[]> {
   const { rows } = await tx.query<Leaver>(

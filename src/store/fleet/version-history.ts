@@ -27,13 +27,13 @@ export async function recordVersions(db: Db, now: Date): Promise<void> {
   );
 }
 
-/** Which of `$4` equal slices of the covered time a moment is in. */
+/** SQL: divides the covered time into `$4` equal slices, and returns the index of the slice that contains `at`. */
 const sliceOf = (at: string): string =>
   `floor($4 * extract(epoch from ${at} - greatest(first, $2)) / extract(epoch from $3 - greatest(first, $2)))`;
 
 /**
- * Oldest first: the last sample before `from`, the last one of each time slice, and the counts of `now`. Slices keep the
- * result small, and never drop a sample that lasted.
+ * Oldest first: the last sample before `from`, the last one of each time slice, and the counts of `now`. Slices keep
+ * the result small, and only drop samples that were replaced within their slice.
  */
 export async function readVersionSamples(db: Db, fleet: string, from: Date, now: Date): Promise<VersionSample[]> {
   const { rows } = await db.query<{ at: Date; hosts: Record<string, number> }>(

@@ -1,4 +1,6 @@
-/** Sets, lifts, expires and carries manual freezes. Call each function inside a transaction. */
+/**
+ * Sets, lifts and expires manual freezes, and copies them to renamed fleets. Call each function inside a transaction.
+ */
 import type { Freeze } from "../../domain/rollout/freeze.ts";
 import { appendAudits, type AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
@@ -6,7 +8,7 @@ import { appendEvent } from "../events.ts";
 import { FREEZE_COLUMNS, lockSending } from "./freezes.ts";
 import { noteNotification } from "../notify/notifications.ts";
 
-/** `fleet` null: every fleet. */
+/** If `fleet` is null, the request is for all fleets. */
 export type FreezeRequest = { fleet: string | null; by: string; reason: string };
 
 /**
@@ -39,8 +41,8 @@ export async function setFreeze(
 }
 
 /**
- * Lifts every freeze that people set for exactly this scope, and returns them. Their copies under former names of the fleet
- * go too. Freezes of other scopes and periods of policies stay.
+ * Lifts and returns every manual freeze of exactly this scope, including its copies under the fleet's former names.
+ * Freezes of other scopes, and the freeze periods of policies, remain.
  */
 export async function liftFreezes(tx: Db, { fleet, by, reason }: FreezeRequest, now: Date): Promise<Freeze[]> {
   const { rows: lifted } = await tx.query<Freeze>(
@@ -70,7 +72,7 @@ export async function lockAppliedFleet(tx: Db, fleet: string): Promise<boolean> 
   return rows[0]?.found === true;
 }
 
-/** Records the end of freezes whose time is over. They stopped nothing since that time, with or without this call. */
+/** Records the end of expired freezes. A freeze stops blocking offers at its end time, even before this runs. */
 export async function expireFreezes(tx: Db, now: Date): Promise<void> {
   const { rows } = await tx.query<Freeze>(
     `update freezes set ended = true where not ended and ends_at <= $1 returning ${FREEZE_COLUMNS}`,

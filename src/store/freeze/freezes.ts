@@ -1,4 +1,4 @@
-/** Reads freezes, and holds the lock that orders a new freeze against offers that are being sent. */
+/** Reads freezes, and provides the lock that serializes a new freeze with the sending of offers. */
 import { frozenBy, type Freeze, type Frozen } from "../../domain/rollout/freeze.ts";
 import type { Db } from "../database.ts";
 
@@ -17,7 +17,10 @@ export async function readFreezes(db: Db, now: Date, fleets?: readonly string[])
   return rows;
 }
 
-/** The freezes of a rollout's fleet, and those that its pending hosts brought along. Catch-up never plans such a host. */
+/**
+ * The freezes of a rollout's fleet, plus those that still cover its pending hosts from a former fleet. Catch-up never
+ * plans such hosts.
+ */
 export async function readFrozen(
   db: Db,
   { fleet, n }: { fleet: string; n: number },
@@ -33,7 +36,7 @@ export async function readFrozen(
   return frozenBy(rows, now.getTime());
 }
 
-/** `hosts`: those that left its fleet and are still covered. */
+/** `hosts`: the hosts that have left the frozen fleet, but are still covered by the freeze. */
 export type HostFreeze = Freeze & { hosts: ReadonlySet<string> };
 
 /** A freeze counts here until its end is recorded, which also wakes the planner. */
@@ -46,8 +49,8 @@ export async function readHostFreezes(db: Db, now: Date): Promise<HostFreeze[]> 
 }
 
 /**
- * Takes the lock of a transaction that marks offers as sent. A freeze then either commits first and is seen, or answers only
- * after this transaction. Take it before any row lock.
+ * Call this before any row lock in a transaction that marks offers as sent. A concurrent freeze then either commits
+ * first and is visible, or waits for this transaction.
  */
 export const lockAgainstFreeze = (tx: Db): Promise<unknown> =>
   tx.query("select pg_advisory_xact_lock_shared($1)", [LOCK]);

@@ -7,7 +7,10 @@ import { changeRollout } from "../rollout/rollout-state.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 
 export type OpenRolloutName = Pick<RolloutRow, "fleet" | "n" | "kind">;
-/** `fleet` null: it may concern any fleet. `ended`: its time is over or it was lifted. `expired`: the end is not recorded yet. */
+/**
+ * `fleet` is null if the freeze may affect any fleet. `ended`: its expiry or lifting is recorded. `expired`: its time
+ * is over, but that is not recorded yet.
+ */
 export type FreezeChange = { id: string; fleet: string | null; ended: boolean; expired: boolean };
 
 /** Freezes that began or ended, and whose rollouts' workflows have not been notified of that. */
@@ -20,7 +23,10 @@ export async function readFreezeChanges(db: Db, now: Date): Promise<FreezeChange
   return rows;
 }
 
-/** The workflows know of these changes. A freeze that ended since it was read is returned by the next read. */
+/**
+ * Records that the workflows were notified of these changes. A freeze that ended since it was read is returned by the
+ * next read.
+ */
 export async function settleFreezeChanges(tx: Db, changes: readonly FreezeChange[]): Promise<void> {
   const ids = (ended: boolean): string[] => changes.filter((it) => it.ended === ended).map(({ id }) => id);
   await tx.query("delete from freezes where id = any($1::uuid[])", [ids(true)]);
@@ -38,7 +44,7 @@ export async function openRolloutsOf(db: Db, fleets: readonly (string | null)[])
   return rows;
 }
 
-/** Derives the state of one rollout again. Under a freeze that also withdraws its unsent offers. */
+/** Recomputes the state of one rollout. During a freeze, this also withdraws its unsent offers. */
 export const refreshRollout = (pool: Pool, { fleet, n }: OpenRolloutName, now: Date): Promise<void> =>
   transaction(pool, (tx) =>
     changeRollout(tx, { fleet, n }, now, async (row) => {

@@ -45,7 +45,7 @@ async function advance(tx: Db, { head, seq, fingerprint }: Position, now: Date):
   );
 }
 
-/** Turning statuses on again then starts at the head. */
+/** Forgets all followed commits. If statuses are turned on again, following restarts at the head. */
 export async function stopFollowing(db: Db): Promise<void> {
   await db.query("delete from status_cursor");
   await db.query("delete from status_posts");
@@ -69,7 +69,10 @@ export async function claimCheck(db: Db, now: Date, until: Date): Promise<Claim 
 
 type Checked = { state: CommitState | null; stateAt: Date; checkAt: Date | null };
 
-/** A new state becomes due for posting. Does nothing if another worker has taken over the claim. */
+/**
+ * Stores the result of a check, and schedules a post if the state changed. Does nothing if another worker has taken
+ * over the claim.
+ */
 export async function saveCheck(db: Db, { commit, until }: Claim, { state, stateAt, checkAt }: Checked): Promise<void> {
   await db.query(
     `update status_posts set state = $3, state_at = $4, check_at = least(check_at, $5), claimed_until = null,

@@ -12,7 +12,7 @@ export async function readDuePost(db: Db, now: Date): Promise<DuePost | undefine
   return rows[0];
 }
 
-/** The commit is due again if its state has changed during the post. */
+/** Records a successful post. The commit is due again if its state has changed during the post. */
 export async function settlePost(db: Db, { commit, state }: DuePost): Promise<void> {
   await db.query(
     "update status_posts set error = null, rejections = 0, post_at = case when state <> $2 then state_at end where commit = $1",

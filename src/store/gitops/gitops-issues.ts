@@ -8,9 +8,9 @@ export type IssueFilter = {
   severity?: "error" | "warning" | undefined;
   code?: string | undefined;
   file?: string | undefined;
-  /** The numbers of the issues that the caller may read. Absent: all. */
+  /** The numbers of the issues that the caller may read. If undefined, the caller may read all. */
   among?: readonly number[] | undefined;
-  /** Number of the last issue of the page before. */
+  /** The number of the last issue on the previous page. */
   after?: number | undefined;
   limit: number;
 };
@@ -37,7 +37,7 @@ export async function listIssues(db: Db, commit: string, filter: IssueFilter): P
   return rows.map(({ n, issue, excerpt }) => ({ ...maskIssue(issue), n, excerpt: excerpt && shownExcerpt(excerpt) }));
 }
 
-/** Over all issues of the revision, and how many fit the filter. */
+/** Counts the revision's readable issues by severity, code and file. Only `matching` applies the filter. */
 export async function countIssues(db: Db, commit: string, filter: Omit<IssueFilter, "limit">): Promise<IssueFacets> {
   const { severity, code, file, among } = filter;
   const { rows } = await db.query<IssueFacets>(

@@ -74,7 +74,7 @@ export async function noteDelivery(db: Db, at: Date): Promise<void> {
   await db.query("update gitops_state set delivery_at = $1", [at]);
 }
 
-/** Deliveries up to `since` are answered: the head was fetched after them. */
+/** Clears a pending webhook delivery from `since` or earlier. Call it after a fetch that started at `since`. */
 export async function clearDelivery(db: Db, since: Date): Promise<void> {
   await db.query("update gitops_state set delivery_at = null where delivery_at <= $1", [since]);
 }
@@ -92,7 +92,7 @@ export type Judged = {
   withheld?: readonly Withheld[] | undefined;
 };
 
-/** Stores a verdict with its issues, in place of an earlier one on the same commit. Older verdicts are removed. */
+/** Stores a commit's validation result and issues. Deletes all earlier results, except that of the applied commit. */
 export async function saveValidated(
   tx: Db,
   { commit, author, subject, at, issues, excerpts, objects, withheld }: Judged,
@@ -149,7 +149,7 @@ export async function readIssues(db: Db, commit: string, limit = 1_000): Promise
   return rows.map(({ issue }) => maskIssue(issue));
 }
 
-/** The applied snapshot becomes a row; a commit that is applied again (after a force-push back) takes its new place. */
+/** Stores the applied snapshot. If a force push applies a commit again, its row gets the new generation. */
 export async function saveSnapshot(tx: Db, snapshot: Snapshot, change: Change, at: Date): Promise<void> {
   await tx.query(
     `insert into snapshots (commit, generation, applied_at, author, subject, objects, change, previous_commit, withheld)

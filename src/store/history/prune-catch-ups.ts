@@ -8,7 +8,7 @@ const isOld = (it: string): string =>
   `${it}.finished_at < $1 and coalesce(${it}.regressed_at, ${it}.finished_at) <= r.failures_from`;
 const hasOpenOffer = "exists (select from offers o where o.host = t.host and o.closed_at is null)";
 
-/** Attempts that a later one of the same target with the same result replaces for every reader. */
+/** Old attempts that no query needs, because their target has a later attempt with the same result. */
 const REPLACED = `select a.fleet, a.host, a.attempt from rollouts r join targets t using (fleet, n) join attempts a using (fleet, n, host)
   where r.n = 0 and a.attempt < t.attempt and ${isOld("a")} and not ${hasOpenOffer}
     and (select bool_or(b.finished_at > a.finished_at and (b.phase, b.direction) = (a.phase, a.direction)
@@ -29,7 +29,7 @@ const OF_DELETED_HOSTS = `select t.fleet, t.host from rollouts r join targets t 
   where r.n = 0 and not exists (select from agents c where c.uid = t.host) and not ${hasOpenOffer}
     and (select bool_and((${isOld("a")}) is true) from attempts a where (a.fleet, a.n, a.host) = (t.fleet, 0, t.host)) is not false`;
 
-/** Targets whose host was deleted or forgotten, with their attempts and offers. */
+/** Deletes the targets of deleted or forgotten hosts, with their attempts and offers. */
 export async function pruneCatchUpTargets(pool: Pool, before: Date, limit: number): Promise<number> {
   const found = await pool.query<{ fleet: string; host: string }>(`${OF_DELETED_HOSTS} limit $2`, [before, limit]);
   let deleted = 0;
@@ -48,7 +48,10 @@ export async function pruneCatchUpTargets(pool: Pool, before: Date, limit: numbe
   return deleted;
 }
 
-/** Every ephemeral host passes through catch-up, so its rows go when it is forgotten. Failures stay, because they count toward the threshold. */
+/**
+ * Every ephemeral host passes through catch-up, so its rows are deleted when it is forgotten. Failures stay, because
+ * they count toward the threshold.
+ */
 export async function pruneForgottenTargets(pool: Pool, hosts: readonly string[]): Promise<void> {
   const read = (db: Db) =>
     db.query<{ fleet: string; hosts: string[] }>(
@@ -70,7 +73,10 @@ async function deleteTargets(tx: Db, fleet: string, hosts: readonly string[]): P
   await tx.query("delete from targets where fleet = $1 and n = 0 and host = any($2::uuid[])", [fleet, hosts]);
 }
 
-/** Offers without an attempt: withdrawals and first installs. `explain` reads the first install of an existing updater. */
+/**
+ * Deletes offers that have no attempt: withdrawals and first installs. The first install of an existing updater is kept
+ * for `explain`.
+ */
 export async function pruneLooseOffers(db: Db, before: Date, limit: number): Promise<number> {
   const { rowCount } = await db.query(
     `delete from offers where id = any(array(

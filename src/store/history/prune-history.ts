@@ -6,9 +6,9 @@ import { pruneCatchUpAttempts, pruneCatchUpTargets, pruneLooseOffers } from "./p
 import { pruneRollouts } from "./prune-rollouts.ts";
 
 export type HistorySettings = {
-  /** Absent: everything is kept. */
+  /** If undefined, history is kept forever. */
   keepHistoryForMs?: number | undefined;
-  /** The most that one call deletes: whole rollouts, and rows of each other kind. */
+  /** Limits for one call: the number of rollouts, and the number of rows of each other kind. */
   batch?: { rollouts: number; rows: number };
 };
 type Kind =
@@ -37,7 +37,7 @@ export async function pruneHistory(
   if (keepHistoryForMs === undefined) return { deleted: {}, more: false };
   const before = new Date(now.getTime() - keepHistoryForMs);
   const rollouts = await pruneRollouts(pool, before, batch.rollouts, signal);
-  // In this order, because each kind releases rows of the later ones.
+  // The order matters: each step removes references to rows that later steps delete.
   const rows = {
     catchUpAttempts: await pruneCatchUpAttempts(pool, before, batch.rows),
     catchUpTargets: await pruneCatchUpTargets(pool, before, batch.rows),
@@ -61,7 +61,7 @@ async function pruneExecutorJobs(db: Db, before: Date, limit: number): Promise<n
   return rowCount ?? 0;
 }
 
-/** The flow reports of hosts that have stopped reporting. Other hosts overwrite their own. */
+/** Deletes the flow reports of hosts that have stopped reporting. Active hosts overwrite their old reports. */
 async function pruneFlowHosts(db: Db, before: Date, limit: number): Promise<number> {
   const { rowCount } = await db.query(
     "delete from flow_hosts where host = any(array(select host from flow_hosts where at < $1 limit $2 for update skip locked))",
@@ -86,7 +86,7 @@ async function pruneSnapshots(db: Db, before: Date, limit: number): Promise<numb
   return rowCount ?? 0;
 }
 
-/** Every column that holds the hash of a configuration. */
+/** Every column that contains the hash of a configuration. */
 const CONFIG_USERS = {
   wanted: "config_hash",
   targets: "from_config_hash, to_config_hash, back_config_hash",
@@ -106,7 +106,7 @@ async function pruneConfigs(pool: Pool, before: Date, limit: number): Promise<nu
   );
   if (rows.length === 0) return 0;
   return transaction(pool, async (tx) => {
-    // A plan that returns to an old configuration finds it stored, and refers to it only when it commits.
+    // A running plan may reuse one of these configurations, and its reference is not visible until it commits.
     if (!(await tryLockConfigs(tx))) return 0;
     const { rowCount } = await tx.query(`delete from configs c where c.hash = any($1::bytea[]) and ${UNUSED}`, [
       rows.map(({ hash }) => hash),

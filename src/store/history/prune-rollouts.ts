@@ -1,5 +1,5 @@
 /**
- * Deletes finished rollouts that nothing reads anymore. A rollout is deleted whole or not at all, so its counts stay true.
+ * Deletes finished rollouts that nothing reads anymore. A rollout is never partly deleted, so its counts stay correct.
  * A query that reads old rollouts needs a rule here.
  */
 import { deleteAttemptsOf } from "../attempts/write-attempts.ts";
@@ -7,14 +7,15 @@ import { transaction, type Db, type Pool } from "../database.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /**
- * A rollback of the newest success makes the one before it the last known good state, and stops and rollback targets are
- * derived from the rollouts after that one. A rollout below this horizon can be rolled back until it is deleted.
+ * Each fleet's horizon is its second-newest successful rollout, and only older rollouts are deleted. Rolling back the
+ * newest success makes the horizon the last known good state, and stops and rollback targets derive from the rollouts
+ * after it. An older rollout can be rolled back until it is deleted.
  */
 const HORIZONS = `horizons as materialized (
   select f.name as fleet, coalesce((select s.n from rollouts s where s.fleet = f.name and s.kind = 'change'
     and s.state = 'succeeded' order by s.n desc offset 1 limit 1), 0) as n from fleets f)`;
 
-/** Rollouts that a renamed or blocked fleet, or a stop that is still passed on, refers to. */
+/** Rollouts that are still referenced by a renamed fleet, a blocked fleet or an inherited stop. */
 const NAMED = `named as (
   select (p->>'fleet') || '/' || (p->>'n') as name from fleets, jsonb_array_elements(predecessors) p
   union all select name || '/' || (held->>'n') from fleets
@@ -34,11 +35,14 @@ const isLast = (condition: string): string =>
 /** A catch-up's target row is overwritten with each attempt, so it cannot replace an older record. */
 const withTarget = (condition: string): string =>
   `b.n > 0 and (select ${condition} from targets u where (u.fleet, u.n, u.host) = (b.fleet, b.n, b.host))`;
-/** As `whatBroughtVersion` and `whatBroughtConfig` in domain/explain/explain-walk.ts. */
+/** Mirrors `whatBroughtVersion` and `whatBroughtConfig` in domain/explain/explain-walk.ts. */
 const hasReached = (it: "a" | "b"): string =>
   `${it}.direction = 'forward' and ${it}.offered_at is not null and ${it}.phase in ('health_wait', 'succeeded', 'failed')`;
 
-/** The attempt brought what the host has now, or what a rollback may return it to. */
+/**
+ * SQL: the attempt installed the host's current version or configuration, or one that a rollback may return the host
+ * to.
+ */
 const brought = (part: "version" | "config_hash", current: string): string =>
   `t.to_${part} is not null and ${hasReached("a")} and (t.to_${part} in (${current})
       or exists (select from wanted w join horizons h using (fleet) join rollouts k on k.fleet = h.fleet and k.n > h.n
@@ -46,7 +50,10 @@ const brought = (part: "version" | "config_hash", current: string): string =>
           from targets u where (u.fleet, u.n, u.host) = (k.fleet, k.n, t.host))))
     and ${isLast(`${hasReached("b")} and ${withTarget(`u.to_${part} = t.to_${part}`)}`)}`;
 
-/** Of a host that still exists, the attempts that the planner, the engine, artifact retention or `explain` read. */
+/**
+ * Conditions for keeping an attempt of an existing host, because the planner, the engine, artifact retention or
+ * `explain` reads it.
+ */
 const HOST_NEEDS = [
   "not exists (select from attempts b where b.host = a.host and b.since > a.since)",
   // The attempt of a host that was offline stays pending after its rollout has ended.

@@ -8,7 +8,10 @@ const COLUMNS = `target, type, state, attempts, last_at as "lastAt", next_at as 
 /** How long a lost or terminated workflow can go unnoticed. */
 const START_AGAIN = "interval '10 min'";
 
-/** Notifications whose workflow has to be started, the oldest first: new ones, and those of which it did not come back. */
+/**
+ * Notifications that need a workflow, oldest first: new ones, and those still unsettled `START_AGAIN` after their last
+ * start.
+ */
 export async function unstartedNotifications(db: Db, now: Date, limit: number): Promise<bigint[]> {
   const { rows } = await db.query<{ id: bigint }>(
     `select id from notifications where settled_at is null and (started_at is null or started_at < $1::timestamptz - ${START_AGAIN})
@@ -70,7 +73,7 @@ export async function readDeliveries(db: Db, ids: readonly bigint[]): Promise<Ma
 
 type Error = { code: string; message: string };
 
-/** Counts a try before sending, so that a try during which the worker dies counts too. */
+/** Call this before sending, so that the attempt counts even if the worker dies during it. */
 export async function tryBegun(db: Db, id: bigint, target: string, now: Date): Promise<void> {
   await db.query(
     `update notification_deliveries set attempts = attempts + 1, last_at = $3, next_at = null
@@ -88,7 +91,7 @@ export async function delivered(db: Db, id: bigint, target: string, note: Error 
   );
 }
 
-/** Records a failed try. `nextAt` null: there is no automatic retry. */
+/** Records a failed attempt. `nextAt` is null if there is no automatic retry. */
 export async function tryFailed(db: Db, id: bigint, target: string, error: Error, nextAt: Date | null): Promise<void> {
   await db.query(
     `update notification_deliveries set error_code = $3, error_message = $4, next_at = $5
@@ -134,7 +137,7 @@ export async function resendFailed(tx: Db, id: bigint, now: Date): Promise<strin
   return rows.map(({ target }) => target).toSorted();
 }
 
-/** Forgets those of these kinds that were settled before that moment, with their deliveries. Returns how many. */
+/** Deletes notifications of these kinds that were settled before `before`, with their deliveries. Returns the count. */
 export async function forgetSettled(db: Db, kinds: readonly string[], before: Date): Promise<number> {
   const { rowCount } = await db.query(
     "delete from notifications where settled_at < $2 and at < $2 and kind = any($1)",

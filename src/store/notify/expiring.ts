@@ -1,4 +1,4 @@
-/** Things that expire: tokens, and certificates as they were last seen. */
+/** Data for periodic checks: the expiry of tokens and certificates, and the last verified head of the audit chain. */
 import type { CertificateFact, TokenFact } from "../../domain/notices.ts";
 import type { Db } from "../database.ts";
 
@@ -26,7 +26,7 @@ export async function readCertificates(db: Db): Promise<CertificateFact[]> {
   return rows;
 }
 
-/** Tokens that have an end, revoked ones too. */
+/** Tokens that have an expiry time, including revoked ones. */
 export async function readEndingTokens(db: Db): Promise<TokenFact[]> {
   const { rows } = await db.query<TokenFact>(
     `select 'api' as what, id::text, name, ${MS("created_at")} as "fromMs", ${MS("expires_at")} as "toMs",

@@ -57,7 +57,7 @@ export async function openNotice<K extends NoticeKind>(
 }
 
 /**
- * Opens `release_available`, once per release; open ones of other releases of the distribution are superseded by it.
+ * Opens `release_available`, once per release; it supersedes the open notices of the distribution's other releases.
  * Returns false if this release, or a newer one that is not revoked, was already announced. Call it inside a
  * transaction.
  */
@@ -81,7 +81,7 @@ export async function openReleaseNotice(tx: Db, release: ReleaseSubject, at: Dat
   return true;
 }
 
-/** The newest first, at most `limit`, those before `before` only. */
+/** Returns notices newest first. `before` is an exclusive upper bound on the notice ID. */
 export async function readNotices(
   db: Db,
   { before, kind, limit }: { before?: bigint | undefined; kind?: NoticeKind | undefined; limit: number },
@@ -94,7 +94,7 @@ export async function readNotices(
   return rows;
 }
 
-/** One notice; `lock` keeps it until the end of the caller's transaction. */
+/** With `lock`, the row stays locked until the caller's transaction ends. */
 export async function readNotice(db: Db, id: bigint, lock = false): Promise<NoticeRow | undefined> {
   const { rows } = await db.query<NoticeRow>(
     `select ${COLUMNS} from notices where id = $1 ${lock ? "for update" : ""}`,
@@ -160,7 +160,7 @@ export async function readNoticeFacts(db: Db, now: Date): Promise<NoticeFacts> {
   return { nowMs: now.getTime(), uses, runs: runs.rows, revoked, incomplete: incomplete.rows, certificates, tokens };
 }
 
-/** The platform of most collectors of a distribution, as they report it; undefined: none is known. */
+/** The most common platform among a distribution's collectors. Undefined if none has reported one. */
 export async function commonestPlatform(
   db: Db,
   distribution: string,

@@ -24,7 +24,7 @@ export type NotificationRow = {
   at: Date;
   data: Record<string, unknown>;
   onlyTarget: string | null;
-  /** When every receiver had it; null also when there is none. */
+  /** When the last receiver got the notification. Null until all have it, or if it has no receivers. */
   deliveredAt: Date | null;
   routedAt: Date | null;
   settledAt: Date | null;
@@ -34,7 +34,7 @@ const COLUMNS = `id, uid, kind, at, data, only_target as "onlyTarget", delivered
   routed_at as "routedAt", settled_at as "settledAt"`;
 
 type Note<K extends NotificationKind> = {
-  /** Names the occasion. */
+  /** Identifies the event. A second notification with the same key is dropped. */
   key: string;
   kind: K;
   at: Date;
@@ -70,8 +70,8 @@ async function insert<K extends NotificationKind>(
 }
 
 /**
- * Git no longer allows a version that somebody chose: told once per choice, in the transaction that drops it. `chosenAt`
- * names the choice; `because` says what changed in Git, for example "the range is >=0.163.0 now".
+ * Notifies once that Git no longer allows a version choice. Call it in the transaction that drops the choice.
+ * `chosenAt` identifies the choice. `because` describes what changed in Git, for example "the range is >=0.163.0 now".
  */
 export async function noteChoiceDropped(
   tx: Db,
@@ -93,7 +93,7 @@ const MATCHES = "($1::bigint is null or id < $1) and ($2::text is null or kind =
 /** SQL for whether a row `f` of `notification_fleets` is visible. `*` concerns every fleet. */
 const concerns = (limit: string): string => `(f.fleet = '*' or ${withinLimit(limit, "f.fleet")})`;
 
-/** The newest first, those before `before` only. */
+/** Returns notifications newest first. `before` is an exclusive upper bound on the notification ID. */
 export async function listNotifications(
   db: Db,
   { visible = null, before, kind, limit }: NotificationFilter,

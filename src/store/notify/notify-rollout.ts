@@ -27,7 +27,7 @@ async function readAdvice(tx: Db, fleet: string, n: number | null): Promise<Cont
   return row === undefined ? [] : adviseControls(await readControlView(tx, row));
 }
 
-/** A wave waits for approval. Sent once per request. */
+/** Notifies that a wave needs approval, once per approval request. */
 export async function noteApprovalNeeded(
   tx: Db,
   row: Name & { policy: Pick<RolloutRow["policy"], "approvalTimeoutMs" | "dataFlow"> },
@@ -56,7 +56,7 @@ export async function noteApprovalNeeded(
   });
 }
 
-/** More failures than the policy allows: once each time it stops for them. */
+/** Notifies each time a rollout stops because it exceeded its failure threshold. */
 export async function noteThreshold(
   tx: Db,
   row: Name,
@@ -68,7 +68,7 @@ export async function noteThreshold(
   await noteNotification(tx, { key, kind: "threshold_reached", at, data });
 }
 
-/** The rollout needs an operator, although it was not paused manually or by a threshold. */
+/** Notifies that a rollout needs an operator, for a reason other than a manual pause or a threshold. */
 export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at: Date): Promise<void> {
   const key = `rollout_paused:${nameOf({ fleet, n })}:${at.toISOString()}`;
   await noteNotification(tx, {
@@ -79,7 +79,10 @@ export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at:
   });
 }
 
-/** Newer changes keep restarting a follower's wait. Sent once for that whole wait, which spans many rollouts. */
+/**
+ * Notifies that a promotion is overdue because newer changes keep restarting the wait. Sent once for the entire wait,
+ * which can span many rollouts.
+ */
 export async function noteOverdue(tx: Db, { fleet, n }: Name, why: string, sinceMs: number, at: Date): Promise<void> {
   const data = { fleet, n, reason: `waiting for promotion: ${why}` };
   await noteNotification(tx, { key: `promotion_overdue:${fleet}:${sinceMs}`, kind: "rollout_paused", at, data });
@@ -120,7 +123,7 @@ async function readReportedDelivery(
   return hasReports(delivery) ? { delivery } : {};
 }
 
-/** The change is blocked until an operator retries or replaces it. */
+/** Notifies that a change is blocked until an operator retries or replaces it. */
 export async function noteBlocked(tx: Db, fleet: string, { n, because, at }: BlockedChange): Promise<void> {
   const key = `change_held:${fleet}/${n ?? "none"}:${at}`;
   await noteNotification(tx, {

@@ -1,6 +1,6 @@
 /**
- * Jobs for executors other than the updater: which executor a fleet has, opening a job with its offers, and what became of
- * them. A job belongs to some hosts, never to one alone where the executor can take more (docs/adr/0005).
+ * Jobs for executors other than the updater: reads a fleet's executor, creates jobs, and reads their results. One job
+ * covers several hosts if the executor supports that (docs/adr/0005).
  */
 import { randomUUID } from "node:crypto";
 import { CHANNELS } from "../../domain/channels.ts";
@@ -10,7 +10,7 @@ import { jsonb } from "../jsonb.ts";
 
 type Named = { name: string; params: Record<string, unknown> | null; spec: ExecutorSpec | null };
 
-/** `$1` fleet. */
+/** SQL for the executor of fleet `$1` in snapshot `s`. */
 const EXECUTOR_OF = `
   select f.named as name, f.params, e.spec
     from snapshots s
@@ -51,7 +51,10 @@ export type NewJob = {
   hosts: readonly JobHost[];
 };
 
-/** Writes a job that waits to be launched; workers are told. Its offers are written by the caller, in the same transaction. */
+/**
+ * Inserts a job that is waiting to launch, and notifies the workers. The caller must write its offers in the same
+ * transaction.
+ */
 export async function insertJob(tx: Db, it: NewJob, now: Date): Promise<string> {
   const id = randomUUID();
   const { name, spec, params } = it.executor;
@@ -69,7 +72,10 @@ export async function insertJob(tx: Db, it: NewJob, now: Date): Promise<string> 
   return id;
 }
 
-/** These attempts end before their hosts have the version: a job that runs only for such hosts is cancelled. */
+/**
+ * Withdraws attempts that end before their hosts have the version. Their job is then cancelled, unless another host
+ * still needs it.
+ */
 export async function withdrawFromJobs(
   tx: Db,
   at: { fleet: string; n: number; now: Date },
@@ -104,8 +110,8 @@ export async function noteJobStarted(db: Db, id: string, now: Date): Promise<voi
 }
 
 /**
- * Joins the executor job facts that attempt evaluation needs. `o` is the open offer, `h` and `j` its row here and its
- * job.
+ * Joins the executor job facts that attempt evaluation needs. `o` is the open offer, `j` its job, and `h` its row in
+ * `executor_targets`.
  */
 export const HANDOVER_JOIN = `left join executor_jobs j on j.id = o.job
   left join executor_targets h on h.job = o.job and h.host = o.host`;

@@ -46,15 +46,18 @@ export type JobTarget = {
   state: "waiting" | "handed" | "failed";
   tries: number;
   nextMs: number | null;
-  /** Its offer is open, its host does not report the version yet, and it can still get it this way. */
+  /**
+   * Whether the host still needs this job: its offer is open, it does not report the version yet, and the job has not
+   * failed for it.
+   */
   isNeeded: boolean;
   isWithdrawn: boolean;
-  /** Another job that has not ended works on the host. */
+  /** Whether another job is launching or running on the host. */
   isBusy: boolean;
   archive: { fileName: string; sha256: string } | null;
 };
 
-/** Undefined: there is none, or its rows are gone. */
+/** Returns undefined if the job does not exist or was pruned. */
 export async function readJob(db: Db, id: string): Promise<{ job: Job; targets: JobTarget[] } | undefined> {
   const { rows } = await db.query<Job>(
     `select id, fleet, n, executor, definition, params, direction, distribution, version, state, external_id as "externalId",
@@ -85,8 +88,8 @@ export async function readJob(db: Db, id: string): Promise<{ job: Job; targets: 
 }
 
 /**
- * The moment before something leaves: its rollout locked against a new hold, these hosts' offers open. Notes that they are
- * sent and returns those hosts; under a hold or a freeze none.
+ * Call this just before contacting the executor. Locks the rollout against a new hold, marks these hosts' open offers
+ * as sent, and returns those hosts. Offers that a hold or freeze blocks are skipped.
  */
 async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date): Promise<string[]> {
   await lockAgainstFreeze(tx);
@@ -143,14 +146,14 @@ export async function beginLaunch(pool: Pool, job: Job, hosts: readonly string[]
   });
 }
 
-/** Another worker changed the same job first: read it again. */
+/** Thrown if another worker changed the job first. The caller must read the job again. */
 export class Overtaken extends Error {
   override readonly name = "Overtaken";
 }
 
 const tell = (tx: Db, { fleet, n }: Job): Promise<unknown> => notify(tx, CHANNELS.rollouts, `${fleet}/${n}`);
 
-/** AWX has it. `deadline`: it is cancelled then. */
+/** Records that AWX has accepted the job. The job is cancelled if it is still running at `deadline`. */
 export async function markLaunched(
   pool: Pool,
   job: Job,
@@ -197,7 +200,7 @@ export async function awaitResults(db: Db, job: Job, status: string, nextAt: Dat
 
 type Why = { code: string; message: string };
 
-/** A try failed, and is made again at `nextAt`. */
+/** Records a failed call to the executor, and schedules a retry at `nextAt`. */
 export async function markTrouble(db: Db, job: Job, why: Why, nextAt: Date): Promise<void> {
   await db.query(
     `update executor_jobs set tries = tries + 1, next_at = $2, error_code = $3, error_message = $4
@@ -206,7 +209,7 @@ export async function markTrouble(db: Db, job: Job, why: Why, nextAt: Date): Pro
   );
 }
 
-/** Looked at again then, for no failure. */
+/** Schedules the job's next check without counting a failure. */
 export async function postponeJob(db: Db, job: Job, nextAt: Date): Promise<void> {
   await db.query("update executor_jobs set next_at = $2 where id = $1 and ended_at is null", [job.id, nextAt]);
 }
@@ -249,7 +252,9 @@ export async function endJob(
   });
 }
 
-/** One request of a webhook begins. False: it is held, or its offer was closed meanwhile. */
+/**
+ * Records the start of a webhook request. False if the offer is on hold or was closed, in which case do not send it.
+ */
 export async function beginRequest(pool: Pool, job: Job, host: string, now: Date): Promise<boolean> {
   return transaction(pool, async (tx) => {
     if ((await markSending(tx, job, [host], now)).length === 0) return false;

@@ -1,7 +1,8 @@
 /**
- * Open offers as the process that holds the agent's connection reads them: complete, with the hold of their rollout. The
- * rollout's row is locked in shared mode first: a pause that commits before us is seen, one that comes later finds
- * `sent_at` set. A freeze is ordered the same way, by its own lock. Whoever opens or closes offers takes the same locks in the same order (rollout, then offer).
+ * Reads open offers, with their rollout's holds, for the process that has the agent's connection. It first takes a
+ * shared lock on the rollout's row: a pause that commits earlier is visible, and a later one finds `sent_at` set.
+ * Freezes are ordered the same way by their own lock. Code that opens or closes offers must lock in the same order:
+ * rollout, then offer.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { OfferFacts, OfferDirection } from "../../domain/agents/offer-check.ts";
@@ -35,10 +36,10 @@ export type OpenOffer = {
   kind: "package" | "config" | "withdraw";
   direction: OfferDirection;
   fleet: string;
-  /** Null: a first install, which belongs to no rollout. */
+  /** The rollout's number. Null for a first install, which belongs to no rollout. */
   n: number | null;
   version: string | null;
-  /** Of a package or a withdrawal: the configuration that it hands over. */
+  /** The offered configuration. For a package or withdrawal, this is the configuration that is handed over with it. */
   configHash: Buffer | null;
   /** Rendered bytes of `configHash`. */
   body: Buffer | null;
@@ -47,9 +48,9 @@ export type OpenOffer = {
   sentAt: Date | null;
   tokenAt: Date | null;
   intent: Intent;
-  /** Its host cannot resolve a reference that it adds. */
+  /** Whether the configuration adds a reference that the host cannot resolve. */
   isUnresolved: boolean;
-  /** The blockers that stop its intent. */
+  /** The blockers that apply to an offer with this intent. */
   blockedBy: Blocker[];
   /** The other part of this attempt was sent before: the host is between the two parts of its change. */
   isSecondPart: boolean;
@@ -57,19 +58,24 @@ export type OpenOffer = {
 type SendingFacts = NonNullable<AdmissionFacts["sending"]>;
 
 type Row = Omit<OpenOffer, "artifact" | "body" | "blockedBy" | "intent"> & {
-  /** Null: a first install. */
+  /** Null for a first install. */
   rollout: (Blockable & { kind: "change" | "catch_up"; isRevert: boolean; state: RolloutState }) | null;
   intent: Intent | null;
   recipient: string;
   artifactId: string | null;
 };
 
-/** An offer can be older than a limit, or come from a worker of an earlier release that does not know the limit. */
+/**
+ * SQL: the recipient's token does not allow the offer's fleet. This is checked on sending, because the offer may
+ * predate the limit, or come from a worker of an earlier release that ignores it.
+ */
 const IS_EXCLUDED = `exists (select from (select ${credentialFleets("ra.credential")} as fleets from agents ra
     where ra.uid = case when o.job is null then o.recipient else o.host end) t
   where not ${withinLimit("t.fleets", "o.fleet")})`;
 
-/** `SendingFacts` of the offer `o`. An executor job is the recipient of an offer, but no agent. */
+/**
+ * SQL for the `SendingFacts` of offer `o`. If the recipient is an executor job, the host's agent is checked instead.
+ */
 export const SENDING_FACTS = `${IS_EXCLUDED} as "isExcludedByToken",
   ${awaitsRestoreCheck("case when o.job is null then o.recipient else o.host end")} as "awaitsRestoreCheck"`;
 
@@ -99,8 +105,8 @@ export const lockFleetDelivery = (tx: Db, fleet: string): Promise<unknown> =>
   tx.query("select pg_advisory_xact_lock($1, hashtext($2))", [FLEET_LOCK, fleet]);
 
 /**
- * The open offers of these recipients, their rollouts locked against a new hold or freeze until the transaction ends. One
- * for each recipient: a first install, else the oldest.
+ * Reads one open offer per recipient: its first install, or else its oldest offer. Locks their rollouts against a new
+ * hold or freeze until the transaction ends.
  */
 export async function lockOpenOffers(
   tx: Db,
@@ -134,7 +140,7 @@ export async function lockOpenOffers(
   return offers;
 }
 
-/** An offer that was opened inside a window may be sent until the rollout's state says that the window has closed. */
+/** An offer that was opened inside a window may be sent until the rollout's state becomes `waiting_window`. */
 export const sendingBlockers = (rollout: Blockable & { state: RolloutState }): Blocker[] => [
   ...blockersOf(rollout),
   ...(rollout.state === "waiting_window" ? [blocker("window", "fleet")] : []),
@@ -172,7 +178,10 @@ async function readBodies(tx: Db, offers: readonly Row[]): Promise<Map<string | 
   return new Map(rows.map(({ hash, body }) => [hash, body]));
 }
 
-/** Those of these agents that have an open offer. It takes no lock: an offer that opens later sends a notification. */
+/**
+ * Returns the recipients that have an open offer. No lock is needed, because an offer that opens later sends a
+ * notification.
+ */
 export async function withOpenOffers(db: Db, recipients: readonly string[]): Promise<string[]> {
   const { rows } = await db.query<{ uid: string }>(
     `select uid from unnest($1::uuid[]) as r(uid)
@@ -235,13 +244,14 @@ export async function takeBackLost(tx: Db, offers: readonly string[], now: Date)
 export const lockOpenOffer = async (tx: Db, recipient: string, now = new Date()): Promise<OpenOffer | undefined> =>
   (await lockOpenOffers(tx, [recipient], now)).get(recipient);
 
-/** `markAllSent` for one offer. False: it must not be sent. */
+/** `markAllSent` for one offer. False if the offer must not be sent. */
 export const markSent = async (tx: Db, offer: string, now: Date, withToken: boolean): Promise<boolean> =>
   (await markAllSent(tx, [{ offer, withToken }], now)).has(offer);
 
 /**
- * Recipients with an open offer that was never sent, whose token was minted before `halfSpent` (null: tokens never age),
- * or whose configuration left before `unanswered` and is still being applied. At most `limit`, oldest first.
+ * Recipients with an open offer that was never sent, whose token was minted before `halfSpent` (null if tokens do not
+ * expire), or whose configuration was sent before `unanswered` and is still being applied. At most `limit`, oldest
+ * first.
  */
 export async function recipientsDue(
   db: Db,

@@ -17,7 +17,7 @@ export type NewOffer = {
   kind: OfferPart;
   direction: "forward" | "back" | "take_back";
   version: string | null;
-  /** Hexadecimal. Of a package: the configuration that it hands over. */
+  /** The configuration's hash in hexadecimal. For a package, this is the configuration that is handed over with it. */
   config: string | null;
 };
 export type OfferScope = { fleet: string; n: number; now: Date };
@@ -51,7 +51,7 @@ type Resolved = {
   distribution: string;
 };
 
-/** Updater and verified artifact of each host for a version; null where there is none. */
+/** Finds each host's updater, and the verified artifact of its version. Either is null if missing. */
 async function resolvePackages(
   db: Db,
   hosts: readonly string[],
@@ -227,7 +227,9 @@ async function insertOffers(tx: Db, { fleet, n, now }: OfferScope, rows: readonl
 
 export type FirstOffer = { updater: string; fleet: string; version: string; artifact: string; packagesHash: string };
 
-/** These offers belong to no rollout, because a target is keyed by its collector. */
+/**
+ * First installs belong to no rollout, because a target is keyed by its collector, which these hosts do not have yet.
+ */
 export async function openFirstInstalls(tx: Db, offers: readonly FirstOffer[], now: Date): Promise<void> {
   const { rows } = await tx.query<{ recipient: string }>(
     `insert into offers (host, recipient, kind, direction, fleet, version, artifact, packages_hash, opened_at)
@@ -253,7 +255,7 @@ export type Closing = { host: string; attempt: number; reason: string };
 /** Closes the open offers of these attempts; their tokens are refused from now on. */
 export async function closeOffers(tx: Db, { fleet, n, now }: OfferScope, closings: readonly Closing[]): Promise<void> {
   const byHost = Object.fromEntries(closings.map(({ host, attempt, reason }) => [host, { attempt, reason }]));
-  // Without a join, in which PostgreSQL would expect one open offer (store/statistics).
+  // Avoid a join: PostgreSQL would estimate a single open offer and choose a slow plan (store/statistics).
   const { rows } = await tx.query<{ recipient: string }>(
     `update offers set closed_at = $3, close_reason = $5::jsonb -> host::text ->> 'reason'
       where fleet = $1 and n = $2 and host = any($4::uuid[]) and closed_at is null
@@ -268,9 +270,10 @@ export async function closeOffers(tx: Db, { fleet, n, now }: OfferScope, closing
 }
 
 /**
- * Offers these hosts the version that they run, so that an attempt that has not stopped the supervisor ends. A host whose
- * version the server has no artifact of gets nothing: an empty set is never sent. A withdrawal that arrives after the stop
- * is installed like any offer, so that of a paired target carries the configuration of its version.
+ * Offers each host the version that it already runs, which cancels an attempt that has not stopped the supervisor yet.
+ * If the server has no artifact of that version, nothing is sent, not even an empty package set. A withdrawal that
+ * arrives after the supervisor stopped is installed like any offer, so for a paired target it includes that version's
+ * configuration.
  */
 export async function openWithdrawals(
   tx: Db,
@@ -297,7 +300,10 @@ export async function openWithdrawals(
   await insertOffers(tx, scope, offers);
 }
 
-/** A withdrawal is over when the host answers that its set is installed, or after this time. Sending it clears an older status. */
+/**
+ * A withdrawal ends when the host reports its packages as installed, or after this timeout. Sending it clears any older
+ * status.
+ */
 const WITHDRAWAL_MS = 300_000;
 
 /** Closes withdrawals that are over, and wakes their rollouts: the hosts are free for another offer. */

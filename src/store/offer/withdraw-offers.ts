@@ -50,7 +50,10 @@ const CLOSE_REASONS: Partial<Record<BlockerKind, string>> = {
   supersede: "superseded",
 };
 
-/** Offers each host that has not stopped its supervisor yet the version that it runs. Returns how many there are. */
+/**
+ * Cancels the updates of hosts that have not stopped their supervisor yet, by offering them their current version.
+ * Returns the count.
+ */
 export async function withdrawBeforeStop(
   tx: Db,
   row: RolloutRow,

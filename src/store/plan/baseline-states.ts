@@ -10,10 +10,13 @@ import type { PlanAgent } from "../fleet/desired-state.ts";
 import { readFleet, type Baseline } from "../rollout/rollouts.ts";
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => hash("sha256", bytes, "buffer");
-/** Bytes by their hash, hexadecimal. */
+/** Rendered configurations, keyed by hexadecimal hash. */
 export type Configs = Map<string, Uint8Array>;
 
-/** Renders for one agent and keeps the bytes. `version`: what the fleet gives; without one the agent's own counts. */
+/**
+ * Renders one agent's configuration and adds it to `configs`. `version` is the fleet's version; if null, the agent's
+ * own is used.
+ */
 export function renderInto(
   configs: Configs,
   snapshot: Objects,
@@ -30,7 +33,7 @@ export function renderInto(
 }
 
 export type BaselineStates = {
-  /** Rendered when it is asked for. */
+  /** Returns a host's last known good state, rendering it on demand. */
   of: (uid: string) => WantedState | null;
   /** Hosts that the baseline's commit gives to another fleet, or to none, and that a later commit moved in. */
   newcomers: ReadonlySet<string>;
@@ -40,8 +43,8 @@ export type BaselineStates = {
 type ReadSnapshot = (db: Db, commit: string) => Promise<Objects | undefined>;
 
 /**
- * `hasMoved`: the host had a configuration from elsewhere. A new host that the same move covers gets the good state of the
- * fleet that those hosts come from.
+ * `hasMoved` returns whether a host got its configuration in another fleet. Moved hosts use the last known good state
+ * of the fleet that they came from, and so does a new host that the same move covers.
  */
 export async function readBaselineStates(
   db: Db,
@@ -57,7 +60,10 @@ export async function readBaselineStates(
 
 type Reading = { db: Db; agents: readonly PlanAgent[]; readSnapshot: ReadSnapshot; configs: Configs };
 
-/** Undefined: no baseline, or its commit was pruned. `asking`: the fleets whose states depend on this answer, which ends a cycle of moves. */
+/**
+ * Undefined if there is no baseline, or its commit was pruned. `asking` lists the fleets already on the recursion path,
+ * which breaks cycles of moves.
+ */
 async function readStates(
   reading: Reading,
   baseline: Baseline | null,

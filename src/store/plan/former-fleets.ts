@@ -17,7 +17,7 @@ export async function readFormerFleets(
   const deletedFleets = new Map<string, Objects>();
   for (const name of new Set(rows.map(({ fleet }) => fleet))) {
     if (existing.has(name)) continue;
-    // The hint makes it read the newest snapshots first and stop at a match, instead of searching them all.
+    // `offset 0` makes PostgreSQL read the newest snapshots first and stop at a match, instead of searching them all.
     const found = await db.query<Objects>(
       "select objects from (select objects from snapshots order by generation desc offset 0) s where objects @> $1 limit 1",
       [jsonb([{ kind: "Fleet", name }])],

@@ -1,4 +1,4 @@
-/** What decides whether a host can be offered a version and a configuration, read for a plan that is only shown. */
+/** Reads the facts that a plan preview needs to decide whether a host can be offered a version and a configuration. */
 import { BRAND } from "../../domain/brand.ts";
 import type { PreviewHost } from "../../domain/rollout/plan/preview.ts";
 import type { Db } from "../database.ts";
@@ -8,7 +8,10 @@ type Row = Omit<PreviewHost, "updater"> & {
   updater: { capabilities: string; link: "none" | "linked" | "mismatch"; linkReason: string } | null;
 };
 
-/** Of these collectors. `version`: the one that they would get. `missing` is not read: the configuration may not be stored. */
+/**
+ * `version` is the version that these collectors would get. `missing` is not read, because a preview's configuration
+ * may not be stored.
+ */
 export async function readOfferFacts(
   db: Db,
   uids: readonly string[],

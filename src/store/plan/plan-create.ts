@@ -1,4 +1,7 @@
-/** New rollouts of many fleets, each with its waves, targets and those left out: one statement for each kind of row. */
+/**
+ * Creates rollouts for many fleets, with their waves, targets and skipped hosts. It uses one statement for each kind of
+ * row.
+ */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import { isResumable } from "../../domain/rollout/blockers.ts";
@@ -25,7 +28,7 @@ export type NewRollout = {
   distribution: string | null;
   version: string | null;
   policy: FrozenPolicy;
-  /** The version choice that caused it; null: a commit did. */
+  /** The version choice that caused the rollout. Null if a commit caused it. */
   chosen: { by: string; reason: string; at: string } | null;
   targets: readonly PlanTarget[];
   /** Hosts that cannot get the change. The rollout lists them as cancelled. */
@@ -150,7 +153,7 @@ async function insertWaves(tx: Db, rollouts: readonly NewRollout[]): Promise<voi
 
 export type NewTarget = PlanTarget & { fleet: string; n: number; ord: number };
 
-/** Targets with their first attempt. One that is there already stays as it is. */
+/** Inserts targets with their first attempt. Existing targets are left unchanged. */
 export async function insertTargets(
   tx: Db,
   targets: readonly NewTarget[],
@@ -174,7 +177,7 @@ export async function insertTargets(
   await tellStatistics(tx, targets.length);
 }
 
-/** Targets that were cancelled before the rollout began: they count for no share and no threshold. */
+/** Inserts skipped hosts as cancelled targets. They do not count toward wave sizes or thresholds. */
 async function insertLeftOut(tx: Db, rollouts: readonly NewRollout[], now: Date): Promise<void> {
   const rows = rollouts.flatMap(({ fleet, n, version, targets, leftOut }) =>
     leftOut.map((one, i) => ({ ...one, fleet, n, version, ord: targets.length + i })),

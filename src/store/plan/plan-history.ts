@@ -1,4 +1,4 @@
-/** What the planner reads of earlier rollouts: the newest one of each fleet, and what stopped it. */
+/** Reads each fleet's newest rollout, and what stopped it, for the planner. */
 import type { HoldEntry, Holds } from "../../domain/rollout/holds.ts";
 import type { Ending, RolloutState } from "../../domain/rollout/phases.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
@@ -12,18 +12,24 @@ export type EarlierRollout = RolloutName & {
   holds: Holds;
   ending: Ending | null;
   endedBy: HoldEntry | null;
-  /** Nothing queues behind a wait for promotion, whose leader has moved on, or behind an inherited stop, which needs the fix. */
+  /**
+   * Always `supersede` while the rollout waits for promotion, because its leader has moved on, or has an inherited
+   * stop, because the new change may be the fix.
+   */
   onNewChange: "supersede" | "queue";
   isRevert: boolean;
   hasFailedOnHosts: boolean;
   earlierStops: Stop[];
-  /** False if it has succeeded, too. */
+  /** Always false for a rollout that has succeeded. */
   hasTargets: boolean;
   hasNewcomers: boolean;
   isDeserted: boolean;
   replacesConfig: boolean;
   changesConfig: boolean;
-  /** When the bake of the wave that it ended in would have ended, and the bake that it took over itself. */
+  /**
+   * When the bake of the rollout's interrupted wave would have ended. `inheritedBakeUntil` is the end of the bake that
+   * the rollout itself inherited.
+   */
   bakeUntil: Date | null;
   inheritedBakeUntil: Date | null;
 };

@@ -8,7 +8,7 @@ export type Due = { deferMs: number; now: Date };
 const IS_DUE = `case kind when 'timer' then at <= $2
   else is_urgent or $1::float8 = 0 or at <= clock_timestamp() - $1::float8 * interval '1 ms' end`;
 
-/** Names the applied snapshot. */
+/** `revision` identifies the applied snapshot by its generation and commit. */
 export async function readRevision(db: Db): Promise<{ revision: string; commit: string | null }> {
   const { rows } = await db.query<{ revision: string; commit: string | null }>(
     "select concat_ws(':', generation, applied_commit) as revision, applied_commit as commit from gitops_state",
@@ -47,14 +47,14 @@ export async function readUrgentMarks(db: Db, limit: number): Promise<Pick<Store
   return rows;
 }
 
-/** These marks no longer wake the planner. */
+/** Makes these marks non-urgent, so that they no longer wake the planner. */
 export async function deferMarks(db: Db, ids: readonly string[]): Promise<void> {
   await db.query("update plan_marks set is_urgent = false where id = any($1::bigint[])", [ids]);
 }
 
 /**
- * Deletes marks that were read before the plan began, and keeps one for each fleet that it left for later. They go by
- * their IDs, not by a high-water mark: a transaction that commits late has a lower ID than marks that were read.
+ * Deletes the marks that were read before the plan began, and adds one for each deferred fleet. It deletes by ID, not
+ * up to a high-water mark, because a transaction that commits late can add a lower ID than those that were read.
  */
 export async function settleMarks(
   db: Db,
@@ -100,7 +100,10 @@ export async function readHostsWithHashes(db: Db, hashes: readonly string[]): Pr
   return rows;
 }
 
-/** The other fleets that hosts are in now whose history these rollouts, named `fleet/n`, are a part of. */
+/**
+ * Finds the other fleets to which targets of these rollouts (`fleet/n`) have moved. Also covers the targets of all
+ * rollouts since the previous success, and of catch-up version updates.
+ */
 export async function readFleetsOfTargets(db: Db, rollouts: readonly string[]): Promise<string[]> {
   if (rollouts.length === 0) return [];
   const { rows } = await db.query<{ fleet: string }>(
@@ -123,7 +126,7 @@ export async function readHeirs(db: Db): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-/** The fleet of each of these hosts that a plan has seen. */
+/** Each host's planned fleet. Hosts that were never planned are omitted. */
 export async function readPlannedFleets(db: Db, hosts: readonly string[]): Promise<Map<string, string | null>> {
   if (hosts.length === 0) return new Map();
   const { rows } = await db.query<{ host: string; fleet: string | null }>(
@@ -133,7 +136,7 @@ export async function readPlannedFleets(db: Db, hosts: readonly string[]): Promi
   return new Map(rows.map(({ host, fleet }) => [host, fleet]));
 }
 
-/** The fleets of those hosts that only their fleet's running rollout works on. */
+/** Maps each host to its fleet, if it is a target of that fleet's running rollout and has no open catch-up attempt. */
 export async function readRollingHosts(db: Db, hosts: readonly string[]): Promise<Map<string, string>> {
   const { rows } = await db.query<{ host: string; fleet: string }>(
     `with running as materialized (select fleet, n from rollouts where kind = 'change' and ending is null

@@ -1,6 +1,6 @@
 /**
- * What a plan reads of many fleets at once. Each kind of row is one statement for all of them, joined here: a plan over two
- * hundred fleets costs the database as many statements as a plan of one.
+ * The planner's reads for many fleets at once. Each kind of row takes one statement, so planning 200 fleets needs as
+ * many statements as planning one.
  */
 import type { FailureClass } from "../../domain/brand.ts";
 import type { Phase } from "../../domain/rollout/phases.ts";
@@ -11,9 +11,10 @@ import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { DesiredState } from "../fleet/desired-state.ts";
 
 /**
- * Settings for the statements of a plan, until the transaction ends. Their cost is guessed high, so compiling them would cost
- * more than running them. What was planned while a table was small, also checks of foreign keys, would read all of it for each
- * row of a rollout of a hundred thousand. `myriarch.planning` spares the plan's writes a mark for each host (migration 0073).
+ * Tunes PostgreSQL for the planner until the transaction ends. JIT is off: the cost of these statements is
+ * overestimated, and compiling them takes longer than running them. Cached query plans are discarded, including those
+ * of foreign key checks: one that was made for a small table would scan that table once per target. `myriarch.planning`
+ * keeps the planner's own writes from adding a mark per host (migration 0073).
  */
 export async function tunePlanning(tx: Db): Promise<void> {
   await tx.query("discard plans");
@@ -36,7 +37,9 @@ export async function lockReleases(
   );
 }
 
-/** The rows of these fleets, made where there is none, locked in one order: one planner at a time for each fleet. */
+/**
+ * Creates missing fleet rows and locks all of them in name order, so that only one planner works on a fleet at a time.
+ */
 export async function lockFleets(tx: Db, names: readonly string[]): Promise<Map<string, FleetRow>> {
   await tx.query(
     "insert into fleets (name) select name from unnest($1::text[]) as f(name) order by name on conflict do nothing",
@@ -49,7 +52,7 @@ export async function lockFleets(tx: Db, names: readonly string[]): Promise<Map<
   return new Map(rows.map((row) => [row.name, row]));
 }
 
-/** The rows of these fleets as they are, or as they would be made. */
+/** Reads fleet rows without locking. A fleet that has no row gets the defaults. */
 export async function readFleetRows(db: Db, names: readonly string[]): Promise<Map<string, FleetRow>> {
   const { rows } = await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = any($1)`, [names]);
   const known = new Map(rows.map((row) => [row.name, row]));
@@ -59,16 +62,16 @@ export async function readFleetRows(db: Db, names: readonly string[]): Promise<M
 export type HostHistory = {
   /** The stored desired state. Null if the host was never planned. */
   wanted: DesiredState | null;
-  /** The fleet that it was in last. */
+  /** The host's current fleet, or its last one if it is now unassigned. */
   formerFleet: string | null;
   openIn: "none" | "catch_up" | "rollout";
-  /** The goal of its pending catch-up. */
+  /** The change that the host's pending catch-up attempt will make. */
   waiting: TriedChange | null;
   hasMoved: boolean;
   last: (TriedChange & { fleet: string; phase: Phase; direction: string; failureClass: FailureClass | null }) | null;
-  /** The goal that its catch-up recently could not offer, for a reason that still applies. */
+  /** The change that catch-up recently could not offer to the host, if the reason still applies. */
   refused: TriedChange | null;
-  /** What its last attempt failed at, if that was a catch-up. */
+  /** The change of the host's last attempt, if that was a catch-up attempt and failed. */
   failed: TriedChange | null;
   /** The change of the host's last catch-up, if a user aborted it. */
   aborted: TriedChange | null;
@@ -87,7 +90,10 @@ export const NO_HISTORY: HostHistory = {
   isUnfit: false,
 };
 
-/** Refusals that only a change on the host ends. They are retried after a while, since not every change is visible. */
+/**
+ * Refusals that last until something changes on the host. They are retried after a while, since not every change is
+ * visible.
+ */
 const LASTING_REFUSALS = [
   "capability_off",
   "updater_missing",
@@ -100,7 +106,7 @@ const LASTING_REFUSALS = [
 const UPDATER_REFUSALS = ["updater_missing", "updater_mismatch"];
 const REFUSED_MS = 10 * 60_000;
 
-/** What was planned for these hosts, and what the engine did with them before. */
+/** Reads each host's stored desired state, open attempt and last finished attempt. */
 export async function readHistories(
   db: Db,
   hosts: readonly string[],
@@ -134,7 +140,7 @@ async function readWanted(db: Db, hosts: readonly string[]): Promise<(DesiredSta
 
 type Open = { host: string } & Pick<HostHistory, "openIn" | "waiting">;
 
-/** Open attempts; of two for one host, that of a catch-up counts. */
+/** Reads each host's open attempt. If a host has two, the catch-up attempt wins. */
 async function readOpen(db: Db, hosts: readonly string[]): Promise<Open[]> {
   const { rows } = await db.query<Open>(
     `select distinct on (a.host) a.host, case when r.kind = 'catch_up' then 'catch_up' else 'rollout' end as "openIn",
@@ -151,7 +157,7 @@ async function readOpen(db: Db, hosts: readonly string[]): Promise<Open[]> {
 
 type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "failed" | "aborted" | "isUnfit">;
 
-/** The attempt of each that ended last. */
+/** Reads each host's most recently finished attempt. */
 async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<Ended[]> {
   const { rows } = await db.query<
     Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted" | "isUnfit", boolean>

@@ -22,9 +22,10 @@ import type { RolloutName } from "../rollout/rollout-name.ts";
 import { tellStatistics } from "../statistics.ts";
 
 /**
- * Hosts that came after the plan go to the end of the last wave, and count for no share. Like the other targets, they wait
- * for a bake that the rollout inherited. If no planned host is left, they count as planned, so that there is a canary.
- * A last wave that is busy with such hosts alone takes no more, or it might never end. Catch-up updates them afterwards.
+ * Adds hosts that joined after planning to the end of the last wave. They do not count toward wave sizes. Like the
+ * other targets, they wait for a bake that the rollout inherited. If no planned host is left, they count as planned, so
+ * that there is a canary. A last wave whose only remaining work is joined hosts accepts no more, or it might never end.
+ * Catch-up updates the rest.
  */
 export async function joinRollout(
   tx: Db,
@@ -71,15 +72,14 @@ async function isBusyWithJoiners(db: Db, fleet: string, n: number): Promise<bool
   return rowCount === 1;
 }
 
-/** Hosts whose pending catch-up must no longer start. */
+/** Cancels the pending catch-up attempts of these hosts. */
 export async function dropWaiting(tx: Db, fleet: string, hosts: readonly string[], now: Date): Promise<void> {
   if (hosts.length === 0) return;
   await changeRollout(tx, { fleet, n: 0 }, now, () => changeAttempts(tx, { fleet, n: 0 }, hosts, PLAN_AGAIN, now));
 }
 
 /**
- * Standing catch-ups go by the policy that Git has now: a rollout keeps the one that it was planned with, a catch-up has no
- * plan to keep to. One statement for all fleets.
+ * Updates open catch-ups to the policy that is in Git now. Other rollouts keep the policy that they were planned with.
  */
 export async function followPolicies(
   tx: Db,
@@ -102,7 +102,7 @@ export type CatchUpPlan = Omit<NewRollout, "n" | "wantedKey" | "leftOut" | "chos
  */
 export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<void> {
   const standing = await readRollout(tx, it.fleet, 0, "update");
-  // A person has aborted it: that ends first, and is seen by the next plan.
+  // A user has aborted the catch-up. Let it finish; the next plan sees the result.
   if (standing !== undefined && standing.ending !== null && standing.finishedAt === null) return;
   // A catch-up that existed during a restore was paused then, and may have been resumed since.
   const holds: Holds = { ...(standing === undefined && (await readCatchUpHolds(tx, it.fleet, now))), ...it.holds };
@@ -184,16 +184,18 @@ export type FleetDecision = Pick<FleetRow, "receivedStops" | "formerNames"> & {
   changeKey: string;
   isPlanned: boolean;
   isNew: boolean;
-  /** Held without a rollout that ended badly. */
+  /** Set if the planner blocks the change itself, rather than because a rollout failed. */
   hold: BlockedChange | null;
   baseline: Baseline | null;
   predecessors: readonly RolloutName[];
-  /** It is the predecessor's after a rename. */
+  /** After a rename, this is the key of the fleet's predecessor. */
   plannedKey: string | null;
   catchUpAbortedKey: string | null;
 };
 
-/** What the planner has seen and decided of fleets. A new change, and one that is planned after all, lifts a hold. */
+/**
+ * Stores the planner's decision for each fleet. A fleet is unblocked when its change is new, or is planned after all.
+ */
 export async function writeFleetStates(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
   if (decisions.length === 0) return;
   await tx.query(

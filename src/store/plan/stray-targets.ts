@@ -16,7 +16,7 @@ export type OpenAttempt = {
   host: string;
   phase: Phase;
   direction: Direction;
-  /** Set when it is known already that the host has moved, and only its end is waited for. */
+  /** Set if the host is already marked as moved, and its attempt only has to finish. */
   code: string | null;
 };
 
@@ -34,15 +34,15 @@ export async function readOpenAttempts(db: Db, hosts?: readonly string[]): Promi
 
 export type Leaving = { host: string; code: Extract<CancelCode, "deleted" | "superseded" | "moved">; message: string };
 
-/** Locks a rollout as everybody does: its fleet first. Undefined when it has gone. */
+/** Locks a rollout in the standard order: fleet first, then rollout. Undefined if the rollout no longer exists. */
 export async function lockRollout(tx: Db, fleet: string, n: number): Promise<RolloutRow | undefined> {
   await lockFleet(tx, fleet);
   return readRollout(tx, fleet, n, "update");
 }
 
 /**
- * Ends the open attempts of these hosts in one rollout, whose row the caller has locked, and closes their offers. `moved`
- * ends those that have not begun only. Returns how many ended.
+ * Ends the open attempts of these hosts in one rollout, whose row the caller has locked, and closes their offers. The
+ * code `moved` ends only pending attempts. Returns how many ended.
  */
 export async function cancelLeaving(tx: Db, row: RolloutRow, leaving: readonly Leaving[], now: Date): Promise<number> {
   const { fleet, n } = row;
@@ -98,8 +98,8 @@ export async function markMoved(tx: Db, row: RolloutRow, leaving: readonly Leavi
 }
 
 /**
- * Ends whatever is open for hosts whose agents go away in this transaction. Called before their rows are locked: planner
- * and controls lock fleet, rollout, agent in this order. Attempts in flight are ended too.
+ * Ends the open attempts, including those in flight, and the offers of hosts whose agents this transaction deletes.
+ * Call it before locking the agents' rows, because the lock order is fleet, rollout, agent.
  */
 export async function endTargetsOf(tx: Db, hosts: readonly string[], message: string, now: Date): Promise<void> {
   await cancelAsDeleted(tx, hosts, { error: message }, now);
@@ -111,7 +111,10 @@ export async function endTargetsOf(tx: Db, hosts: readonly string[], message: st
   );
 }
 
-/** Frees the slot of a host that stays known. Its pending targets are left as they are. */
+/**
+ * Cancels a host's attempt in flight, which frees its slot, without deleting the host. Its pending targets are left as
+ * they are.
+ */
 export const endAttemptInFlight = (tx: Db, host: string, message: string, now: Date): Promise<void> =>
   cancelAsDeleted(tx, [host], { error: message, only: "in_flight" }, now);
 

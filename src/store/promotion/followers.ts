@@ -10,7 +10,10 @@ export type Comparison = { key: string | null; leaderKey: string | null; pins: P
 /** Release 0.3.0 stored no `backlog`. */
 export type FollowerState = { leader: string; comparison: Comparison; soak: Soak; backlog?: Backlog | null };
 
-/** Call it first in its transaction. One check runs at a time, and sees one moment of the database after the last one. */
+/**
+ * Call this first in its transaction. It serializes promotion checks, and gives each a consistent view that includes
+ * the previous check's writes.
+ */
 export async function lockFollowers(tx: Db): Promise<void> {
   await tx.query("set transaction isolation level repeatable read");
   await tx.query("lock table followers in share row exclusive mode");

@@ -12,7 +12,7 @@ import { isStalled } from "../data-flow/flow-reports.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
-/** Changes with the applied commit, and with the plans, states and holds of these fleets. Ignores their hosts. */
+/** A fingerprint of the applied commit and of these fleets' plans, open rollouts and holds. It ignores their hosts. */
 export async function promotionFingerprint(
   db: Db,
   fleets: readonly string[],
@@ -59,7 +59,10 @@ export type GatedRollout = RolloutName & {
   isDue: boolean;
 };
 
-/** Open rollouts that go forward in these fleets, and those of other fleets that followed one before. By fleet. */
+/**
+ * Open forward rollouts, keyed by fleet: those of `followers`, and those that still have promotion state from a former
+ * leader.
+ */
 export async function readGatedRollouts(db: Db, followers: readonly string[]): Promise<Map<string, GatedRollout>> {
   const { rows } = await db.query<GatedRollout>(
     `select r.fleet, r.n, r.wanted_key as "wantedKey", r.commit, r.holds, r.promotion, r.promotion_due as "isDue",
@@ -79,14 +82,15 @@ export async function readGatedRollouts(db: Db, followers: readonly string[]): P
 
 export const NO_HOSTS: LeaderHealth = { healthy: 0, unhealthy: 0, sinceMs: null, restartsMs: [] };
 
-/** It delivered an even flow before its update `a`, and has reported no delivery for ten minutes. */
+/** SQL: the host delivered steadily before its update `a`, and has reported no delivery for ten minutes. */
 const HAS_GONE_QUIET = `h.sent_at < now() - interval '10 minutes' and exists (select from flow_checks f
   where (f.fleet, f.n, f.host) = (a.fleet, a.n, w.host) and f.state in ('passed', 'suspect', 'unconfirmed')
     and h.sent_at > f.offered_at and f.baseline @? '$.signals[*] ? (@.minRate > 0)')`;
 
 /**
- * A host that has stopped delivering is unhealthy. As for a wave, a component that was unhealthy before the host's last update does not count.
- * `versions`: the desired one of each leader. A host whose image has another one cannot vouch for it.
+ * A host that has stopped delivering is unhealthy. As for a wave, a component that was unhealthy before the host's last
+ * update does not count. `versions` has each leader's desired version. Hosts whose image has another version are not
+ * counted.
  */
 export async function readLeaderHealth(
   db: Db,
@@ -117,10 +121,10 @@ export async function readLeaderHealth(
   return new Map(rows.map(({ fleet, ...health }) => [fleet, health]));
 }
 
-/** Distinct configurations that stand for those of a fleet. */
+/** How many distinct configurations are sampled from a fleet. */
 const SAMPLES = 5;
 
-/** The configurations that the fleet's hosts run, each with the other one that they are to get. */
+/** The most common pairs of running and desired configuration, among the fleet's hosts where the two differ. */
 export async function readPendingConfigs(db: Db, fleet: string): Promise<{ before: Buffer; after: Buffer }[]> {
   const { rows } = await db.query<{ before: Buffer; after: Buffer }>(
     `select b.body as before, a.body as after

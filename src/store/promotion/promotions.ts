@@ -8,7 +8,7 @@ import { jsonb } from "../jsonb.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
-/** `promotion` null: the fleet follows no other any more. `isDue`: the workflow has to be told. */
+/** `promotion` is null if the fleet no longer has a leader. `isDue`: the rollout's workflow must be notified. */
 export async function setPromotion(
   tx: Db,
   { fleet, n, holds }: RolloutRow,

@@ -1,4 +1,7 @@
-/** Compares agents that return after an outage with their baselines, and holds what the signs call for. */
+/**
+ * Compares agents that return after an outage with their baselines, and pauses fleets or the installation if there are
+ * signs of a database restore.
+ */
 import { isContinuous } from "../../domain/restore/continuity.ts";
 import { findSign, fleetPauseScope, fleetsWithGaps, installationEvidence } from "../../domain/restore/signs.ts";
 import type { AgentState, Expected, Sign } from "../../domain/restore/signs.ts";
@@ -9,7 +12,7 @@ import { readFindings, readFleetsWithHosts } from "./findings.ts";
 import { extendWait } from "./outage.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 
-/** `imageVersion`: a container installs it without an offer. */
+/** `imageVersion`: the version of the container image, which a host can install without an offer. */
 export type Returned = {
   uid: string;
   hostName: string;
@@ -81,7 +84,10 @@ async function findSigns(
 
 type Offered = Omit<Expected, "origins">;
 
-/** What was sent to these agents' hosts and had not succeeded when they were last heard, and what it would fall back to. */
+/**
+ * The versions and configurations that these hosts may legitimately run: those of offers that had not succeeded when
+ * the agent was last seen, and their fallbacks.
+ */
 async function readOffered(tx: Db, agents: readonly Baseline[]): Promise<Map<string, Offered>> {
   if (agents.length === 0) return new Map();
   const { rows } = await tx.query<Offered & { uid: string }>(

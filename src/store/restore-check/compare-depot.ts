@@ -3,7 +3,7 @@ import { transaction, type Pool } from "../database.ts";
 import { readGeneration } from "../depot/depots.ts";
 import { pauseInstallation } from "../restore.ts";
 
-/** Holds the installation if the depot is ahead, and returns the evidence. */
+/** Pauses the installation if the depot is ahead, and returns the evidence. */
 export async function compareDepot(
   pool: Pool,
   node: string,

@@ -1,9 +1,12 @@
-/** Reads which hosts are ahead of the database, and among how many. */
+/** Reads which hosts report a newer state than the database has, and how many hosts were checked. */
 import type { Findings } from "../../domain/restore/signs.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 
-/** A deleted host counts as limited, or a team could widen its evidence by deleting hosts. */
+/**
+ * SQL: whether the host's token is limited to some fleets. A deleted host counts as limited, or a team could make its
+ * evidence affect other fleets by deleting hosts.
+ */
 const IS_LIMITED = `(a.uid is null or ${credentialFleets("a.credential")} is not null) as "isLimited"`;
 const WITH_AGENT = "left join agents a on a.uid = x.host";
 /** The fleets of sign `x`. A commit that the database had lost can move the host to another fleet again. */

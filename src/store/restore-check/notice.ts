@@ -1,4 +1,4 @@
-/** Reads whether a restore holds anything. */
+/** Reads whether a database restore has paused the installation or any fleet, or is being checked for. */
 import { restoreNotice, type RestoreFacts, type RestoreNotice } from "../../domain/restore/notice.ts";
 import type { Db } from "../database.ts";
 import { SUSPECT_FLEETS } from "./findings.ts";

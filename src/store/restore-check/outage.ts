@@ -1,7 +1,7 @@
 /**
  * A restored database looks like one whose servers were down. So each gap in the API's heartbeat starts a check, and
- * nothing is sent until enough of the agents that were connected have been compared with their rows.
- * All times are the database's.
+ * nothing is sent until enough of the agents that were connected have been compared with their rows. All times come
+ * from the database's clock.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { isComparisonEnough, type Progress } from "../../domain/restore/continuity.ts";
@@ -12,7 +12,7 @@ import { SIGN_FLEETS } from "./findings.ts";
 const IS_OUTAGE = "alive_at < now() - interval '15 s'";
 /** An agent's reconnect delay grows with the outage, up to 90 s. */
 const WAIT = "least(now() - alive_at, interval '100 s')";
-/** Otherwise hosts that return one by one could stop all offers for as long as they like. */
+/** Without this limit, hosts that return one by one could block all offers indefinitely. */
 const MAX_WAIT = "interval '5 min'";
 const STOPS_ALL = `${IS_OUTAGE} or waits_until is not null`;
 /** An agent that returns within this time is still compared before it gets an offer. */
@@ -26,7 +26,7 @@ export async function isAwaitingRestoreCheck(db: Db, uid: string): Promise<boole
   return (await db.query(`select where ${awaitsRestoreCheck("$1")}`, [uid])).rowCount === 1;
 }
 
-/** Whether the offers to all hosts wait. */
+/** Whether the restore check currently blocks all offers. */
 export async function isCheckingRestore(db: Db): Promise<boolean> {
   return (await db.query(`select from restore_check where ${STOPS_ALL}`)).rowCount === 1;
 }
@@ -77,7 +77,7 @@ export async function extendWait(tx: Db): Promise<void> {
   );
 }
 
-/** Lets offers go once enough agents were compared or the time is up. True if this call did so. */
+/** Unblocks offers once enough agents were compared or the wait has expired. True if this call did so. */
 export async function endWait(db: Db, { id }: RestoreCheck): Promise<boolean> {
   const { rows } = await db.query<Progress>(
     `select count(*)::int as agents, count(*) filter (where is_compared)::int as compared,
@@ -112,7 +112,7 @@ export async function expireCheck(db: Db): Promise<void> {
   );
 }
 
-/** The whole installation is held, so there is nothing left to find. */
+/** Discards the check. Call it when the entire installation is paused, since further signs would change nothing. */
 export async function dropCheck(tx: Db): Promise<void> {
   await tx.query("update restore_check set alive_at = null, started_at = null, waits_until = null");
   await tx.query("delete from restore_baselines");

@@ -7,7 +7,10 @@ import type { RolloutName } from "../rollout/rollout-name.ts";
 
 const NAMED_HOSTS = 3;
 
-/** Undefined while any other host is returning. That is checked first, so that a large rollback does not read its hosts. */
+/**
+ * Undefined while any host is still rolling back, or is connected and pending. The counts are checked first, so that a
+ * large rollback does not read its hosts.
+ */
 export async function readAwaitedHosts(db: Db, { fleet, n }: RolloutName): Promise<StateFacts["awaited"]> {
   const counts = await countByPhase(db, { fleet, n, k: null, direction: "back" });
   const { pending } = counts;

@@ -1,6 +1,6 @@
 /**
- * Starts a rollback in one transaction, without Temporal: nothing sends the change afterwards, and every host that has it
- * has an attempt back, or is left for `continueRollback`.
+ * Starts a rollback in one transaction, without Temporal. Afterwards the change is no longer sent, and every host that
+ * has it either has a rollback attempt or is left for `continueRollback`.
  */
 import { PLAN_AGAIN } from "../../domain/rollout/attempt/transition.ts";
 import { blocker } from "../../domain/rollout/blockers.ts";
@@ -78,7 +78,10 @@ export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, n
   await openReturns(tx, row, await readReturns(tx, row, scope, hosts), now);
 }
 
-/** A threshold only marks the rollout, because it holds no lock on the fleet. So do older releases. */
+/**
+ * Starts a rollback that was only marked in the rollout's row. An exceeded threshold only marks it, because that code
+ * has not locked the fleet. Older releases also only mark it.
+ */
 export async function beginMarkedRollback(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   const { rowCount } = await tx.query(
     `select from rollouts where fleet = $1 and n = $2 and ending = 'rollback' and finished_at is null
@@ -93,7 +96,10 @@ export async function beginMarkedRollback(tx: Db, { fleet, n }: RolloutName, now
   });
 }
 
-/** Their newest rollouts were planned from a state that hosts now leave, so Git's state becomes a new change. */
+/**
+ * Makes the planner treat Git's state as a new change for these fleets. Their newest rollouts were planned from a state
+ * that is now being rolled back.
+ */
 const planAgain = (tx: Db, fleets: readonly string[]): Promise<unknown> =>
   tx.query(
     "update fleets set change_key = encode(sha256(change_key::bytea), 'hex'), held = null where name = any($1)",
@@ -127,14 +133,20 @@ async function receiveStops(tx: Db, fleet: string, stops: readonly Stop[]): Prom
   await tx.query("update fleets set received_stops = received_stops || $2 where name = $1", [fleet, jsonb(stops)]);
 }
 
-/** The fleet's newer state is no longer known to be good, so catch-up must not spread it. */
+/**
+ * Resets the fleet's last known good state to `baseline`, and cancels pending catch-up so that it does not spread the
+ * newer state.
+ */
 export async function restoreBaseline(tx: Db, fleet: string, baseline: Baseline | null, now: Date): Promise<void> {
   await tx.query("update fleets set baseline = $2 where name = $1", [fleet, baseline && jsonb(baseline)]);
   await proveNewest(tx, fleet);
   await cancelCatchUp(tx, fleet, now);
 }
 
-/** The next plan adds the hosts again that still need it. */
+/**
+ * Cancels pending catch-up attempts and unsent first installs. The next plan adds back the hosts that still need
+ * catch-up.
+ */
 async function cancelCatchUp(tx: Db, fleet: string, now: Date): Promise<void> {
   await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
     await withdrawUnsentOffers(tx, catchUp, [blocker("abort", "rollout")], now);

@@ -25,7 +25,7 @@ export async function chooseRollback(db: Db, fleet: string, to?: number): Promis
   };
 }
 
-/** Whether the unfinished rollout `newer` leads all its hosts to where `older` took them from. */
+/** Whether the unfinished rollout `newer` returns all its hosts to the state that they had before `older`. */
 async function isUndoing(db: Db, newer: RolloutName, older: RolloutName): Promise<boolean> {
   const returns = (part: string): string =>
     `coalesce(t.to_${part}, t.from_${part}) = coalesce(o.back_${part}, o.from_${part})`;
@@ -38,7 +38,10 @@ async function isUndoing(db: Db, newer: RolloutName, older: RolloutName): Promis
   return rows[0]?.isUndoing === true;
 }
 
-/** The rollout that this user's key has rolled back before. A repeated request must not undo a newer one. */
+/**
+ * The rollout that this user already rolled back with this idempotency key, if any. A repeated request must not undo a
+ * newer one.
+ */
 export async function recallRollback(
   db: Db,
   fleet: string,

@@ -1,6 +1,6 @@
 /**
- * Takes up the hosts that a rollback did not decide about when it began: those that were in flight, and the later hosts
- * of a large rollout. The queries only find candidates.
+ * Handles the hosts that a rollback deferred when it began: those that were in flight, and the later hosts of a large
+ * rollout. The queries only find candidates.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
@@ -14,12 +14,15 @@ import { openReturns } from "./open-returns.ts";
 import { readReturns } from "./read-returns.ts";
 import { readUndone } from "./rollback-scope.ts";
 
-/** Storing thousands of returns takes seconds, so a large rollback commits this many first, and hosts can start. */
+/**
+ * Storing thousands of rollback attempts takes seconds, so a large rollback commits this many hosts first to get them
+ * started.
+ */
 const FIRST_HOSTS = 100;
 /** Hosts per later transaction. A pause or an offer waits for at most one of them. */
 const BATCH = 500;
 
-/** The updated hosts whose turn comes after the first ones, in that order. None in a small rollout. */
+/** The updated hosts after the first `FIRST_HOSTS`, in rollback order. Empty for a small rollout. */
 export async function findLaterHosts(db: Db, { fleet, n }: RolloutName): Promise<string[]> {
   const { rows } = await db.query<{ host: string }>(
     `select host from targets where fleet = $1 and n = $2 and not is_newcomer
@@ -40,7 +43,10 @@ async function hasUndecidedHosts(db: Db, { fleet, n }: RolloutName): Promise<boo
 /** Time for a worker to send the first offers, which would otherwise wait for the batches. */
 const HEAD_START_MS = 1_000;
 
-/** For the caller that began the rollback, which cannot know whether a worker runs. Both may decide at once. */
+/**
+ * Processes the deferred hosts for the caller that began the rollback, which cannot know whether a worker is running.
+ * Both can safely do this at once.
+ */
 export async function completeRollback(pool: Pool, name: RolloutName, clock: () => Date): Promise<void> {
   if (!(await hasUndecidedHosts(pool, name))) return;
   await sleep(HEAD_START_MS);
@@ -51,14 +57,17 @@ async function decideInBatches(pool: Pool, name: RolloutName, now: Date): Promis
   while (await hasUndecidedHosts(pool, name)) await indexTransaction(pool, (tx) => decideNextHosts(tx, name, now));
 }
 
-/** For the rollback's watcher: decides about all hosts that are left. */
+/** Processes all remaining hosts. The rollback's watcher calls this. */
 export async function continueRollback(pool: Pool, name: RolloutName, now: Date): Promise<void> {
   await decideInBatches(pool, name, now);
   await indexTransaction(pool, (tx) => takeUpFinishedHosts(tx, name, now));
   await indexTransaction(pool, (tx) => cancelUnstarted(tx, name, now));
 }
 
-/** They would count as pending beside the hosts that wait for their return. Thousands of rows would delay the first offers. */
+/**
+ * Cancels forward attempts that never started, which would otherwise be counted with the pending rollback attempts. It
+ * runs late, because updating thousands of rows would delay the first offers.
+ */
 async function cancelUnstarted(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   if ((await countByPhase(tx, { fleet, n, k: null, direction: "forward" })).pending === undefined) return;
   const row = await readRollout(tx, fleet, n, "update");
@@ -121,7 +130,10 @@ async function findFinishedHosts(db: Db, { fleet, n }: RolloutName): Promise<str
 
 type Waiting = RolloutName & { host: string };
 
-/** Health waits on a change that the host runs: of this rollout, and those that its attempts back are waiting for. */
+/**
+ * Forward attempts in their health wait whose host already runs the change: those of this rollout, and those that block
+ * one of its rollback attempts.
+ */
 async function findHealthWaits(db: Db, { fleet, n }: RolloutName): Promise<Waiting[]> {
   const { rows } = await db.query<Waiting>(
     `select a.fleet, a.n, a.host from attempts a
@@ -136,7 +148,7 @@ async function findHealthWaits(db: Db, { fleet, n }: RolloutName): Promise<Waiti
   return rows;
 }
 
-/** A host that the change made unhealthy would otherwise keep it until its deadline. */
+/** Cancels health waits, so that a host that the change made unhealthy does not keep the change until its deadline. */
 export async function endHealthWaits(
   tx: Db,
   name: RolloutName,

@@ -1,4 +1,4 @@
-/** Finds the hosts whose return has failed, in the rollback itself or later in catch-up. */
+/** Finds the hosts that failed to roll back, either during the rollback or later in catch-up. */
 import type { Db } from "../database.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
@@ -14,6 +14,6 @@ export async function countFailedReturns(db: Db, { fleet, n }: RolloutName): Pro
   return rows[0]?.count ?? 0;
 }
 
-/** Whether a `retry` of this rollout can reach as far as its rollback. */
+/** Whether a `retry` of this rollout may repeat its rollback, and so affect the same fleets. */
 export const mayRepeatRollback = async (db: Db, name: RolloutName): Promise<boolean> =>
   (await countFailedReturns(db, name)) > 0;

@@ -1,4 +1,4 @@
-/** Stores the returns of a rollback. Each target's `from` becomes the state that its host returns to. */
+/** Creates the attempts of a rollback. Each target's `from` becomes the state that its host returns to. */
 import type { AttemptPatch } from "../../domain/rollout/attempt/transition.ts";
 import type { HostReturn } from "../../domain/rollout/plan-rollback.ts";
 import { describeObstacle } from "../../domain/rollout/rollback-target.ts";
@@ -14,8 +14,8 @@ const returning = (part: string): string => `from_${part} = excluded.from_${part
   to_${part} = coalesce(t.to_${part}, case when t.back_${part} is not null then t.from_${part} end, excluded.to_${part})`;
 
 /**
- * Gives each host an attempt back, as a target of the last wave if it was none. A host that cannot return ends at once.
- * One with an open attempt in this rollout is left out, and `continueRollback` takes it up later.
+ * Gives each host a rollback attempt, adding it to the last wave if it was not a target. If a host cannot be rolled
+ * back, its attempt is cancelled at once. Hosts with an open attempt in this rollout are left for `continueRollback`.
  */
 export async function openReturns(
   tx: Db,

@@ -1,4 +1,4 @@
-/** Reads the facts about hosts that `decideReturn` needs, and gives its answers. */
+/** Reads the facts about hosts that `decideReturn` needs, and returns its decision for each host. */
 import { BASE_HASHES } from "../rollout/base-hashes.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import {
@@ -34,7 +34,7 @@ export async function findConcernedHosts(db: Db, { fleet, n }: RolloutName, { fl
   return rows.map(({ host }) => host);
 }
 
-/** Those of `hosts` that have the change. Without `hosts`, all that have it. */
+/** Decides how to roll back each host that has the change. Pass `hosts` to consider only those. */
 export async function readReturns(
   db: Db,
   row: RolloutRow,

@@ -1,4 +1,4 @@
-/** Corrects a rollback that has ended when its hosts return later. */
+/** Updates the result of a finished rollback when its hosts roll back late. */
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
 import { addAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";

@@ -5,7 +5,7 @@ import { readRollout } from "../rollout/rollouts.ts";
 import { readReturns } from "./read-returns.ts";
 import { readRollbackScope } from "./rollback-scope.ts";
 
-/** Leaves out former names, which have no hosts. */
+/** The former names of a renamed fleet are omitted, because they have no hosts. */
 export async function readRollbackReach(db: Db, { fleet, n }: { fleet: string; n: number }): Promise<string[]> {
   const row = await readRollout(db, fleet, n);
   if (row === undefined) return [];

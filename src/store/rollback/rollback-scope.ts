@@ -8,15 +8,15 @@ import type { RolloutName } from "../rollout/rollout-name.ts";
 export type Undone = {
   /** The rollout's fleet, and the fleets that replaced it. */
   fleets: string[];
-  /** Their rollouts after this one, oldest first. */
+  /** The later rollouts of those fleets, oldest first. */
   later: (RolloutName & { state: RolloutState; version: string | null; isUndone: boolean })[];
   /** The last known good state from before the rollout. */
   baseline: Baseline | null;
-  /** A fleet's good state is a newer one, so catch-up may have spread the change. */
+  /** Whether a fleet's last known good state has advanced since, so that catch-up may have spread the change. */
   hasSpread: boolean;
 };
 export type RollbackScope = Undone & {
-  /** Hosts that have left those fleets since, by their present fleet. */
+  /** Affected hosts that have since left `fleets`, grouped by their current fleet. */
   moved: Record<string, string[]>;
 };
 

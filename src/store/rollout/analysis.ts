@@ -18,14 +18,17 @@ export async function writeChecks(
   await tx.query(text, [fleet, n, k, jsonb(checks)]);
 }
 
-/** For `resume`. */
+/** For `resume`: overrides the checks that hold the rollout. */
 export async function overrideHoldingChecks(tx: Db, name: RolloutName): Promise<void> {
   for (const { k, state, analysis } of await readWaves(tx, name.fleet, name.n))
     if ((state === "baking" || state === "ended") && analysis !== null)
       await writeChecks(tx, name, k, overrideChecks(analysis));
 }
 
-/** For `retry`: a check that was corrected in Git replaces its namesake. Removing a check takes `resume` with a reason. */
+/**
+ * For `retry`: replaces each check with the one of the same name that is in Git now. Removed checks stay, and can only
+ * be overridden by `resume` with a reason.
+ */
 export async function refreshChecks(tx: Db, { fleet, n, policy }: RolloutRow): Promise<void> {
   if (policy.waves.every(({ analysis }) => analysis === undefined)) return;
   const snapshot = await readSnapshot(tx);
@@ -41,7 +44,10 @@ export async function refreshChecks(tx: Db, { fleet, n, policy }: RolloutRow): P
   ]);
 }
 
-/** When hosts are retried: every wave that has not ended, runs again or holds the rollout is measured from the start. */
+/**
+ * Call this when hosts are retried. Restarts the analysis of every wave that has not ended, runs again, or holds the
+ * rollout.
+ */
 export async function resetChecks(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   await tx.query(
     "update waves set analysis = null where fleet = $1 and n = $2 and state <> 'ended' and analysis is not null",

@@ -42,7 +42,8 @@ export async function announce(
 }
 
 /**
- * Sends events that have been delayed for a second. A locked rollout is announced by its writer, or by the next call.
+ * Sends events that have been delayed for a second. It skips locked rollouts, which their writer or the next call
+ * announces.
  */
 export async function announceDue(db: Db): Promise<void> {
   const { rows } = await db.query<Announced>(

@@ -59,7 +59,10 @@ type Row = {
   flow: AttemptFlow | null;
   failureClass: FailureClass | null;
   error: string;
-  /** Elements of arrays come as text, unlike single values. */
+  /**
+   * The start times of the updater's attempts that other attempts have already matched. They are bigints, which the
+   * driver returns as text inside arrays.
+   */
   taken: string[];
   seenAttempt: string | null;
   isStepBack: boolean;
@@ -204,8 +207,8 @@ const toCollector = (row: Row): CollectorFacts => ({
 export type Move = { from: InFlight; to: Transition };
 
 /**
- * Writes transitions with what they do to offers. Call it in a transaction that holds the rollout's row. Returns the
- * moves as they took effect. The others were computed from rows that have since changed.
+ * Writes transitions and their effects on offers. Call it with the rollout's row locked. Returns the moves that took
+ * effect; a move is dropped if its row has changed since it was computed.
  */
 export async function applyMoves(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<Move[]> {
   const byHost = new Map(moves.map((move) => [move.from.host, move]));
@@ -258,7 +261,7 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
   const withdrawn = moves.filter(({ to }) => to.withdraw === true).map(({ from }) => from);
   const isHanded = ({ offer }: InFlight): boolean => (offer?.handover ?? null) !== null;
   await withdrawFromJobs(tx, at, withdrawn.filter(isHanded));
-  // Only an updater can take a withdrawal, which is an offer of its current version.
+  // Only an updater can receive a withdrawal, which is an offer of its current version.
   await openWithdrawals(
     tx,
     at,

@@ -1,6 +1,6 @@
 /**
- * Controls that arrive as Temporal messages. Temporal may deliver a message again, so refusals are stored too: a refused
- * message must not be accepted later, when the rollout's state fits it.
+ * Controls that arrive as Temporal messages. Temporal may deliver a message again, so refusals are stored too: a
+ * refused message must not be accepted later, once the rollout's state would allow it.
  */
 import { appendAudit } from "../auth/audit.ts";
 import { applyControl, recallControl, type Applied } from "./controls.ts";
@@ -28,7 +28,7 @@ export async function applyMessage(pool: Pool, call: ControlCall, now: Date): Pr
   return applied;
 }
 
-/** The answer to an API request, which outlives the request's row. */
+/** The stored response to an API request. It remains after the request's own row is deleted. */
 export const recallRequest = (db: Db, call: ControlCall, request: string): Promise<Applied | undefined> =>
   readAnswer(db, answerKey(call, request));
 

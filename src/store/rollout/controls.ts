@@ -49,7 +49,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     const before = await recall(tx, call);
     if (before !== undefined) return before;
     if (control === "pause" || control === "abort") await lockFleetDelivery(tx, fleet);
-    // Planner, end of a rollout and this take their locks in one order: fleet, then rollout.
+    // Lock in the same order as the planner and `endRolloutRow`: fleet, then rollout.
     if (control === "rollback") await lockForRollback(tx, call);
     if (control === "retry") {
       if (await mayRepeatRollback(tx, call)) await lockForRollback(tx, call);
@@ -165,7 +165,7 @@ const EFFECTS: Record<ControlName, Effect> = {
     else await acceptMissingEvidence(tx, row, now);
     await waiveGates(tx, row, allowances.length > 0);
     if (row.holds.no_evidence !== undefined) await acceptOfflineHosts(tx, row);
-    // The checks have not seen those hosts with the change.
+    // Restart the analysis, which has not measured the retried hosts with the change.
     if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row, now);
     await measureAnew(tx, row, now);
     await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
@@ -202,7 +202,7 @@ const EFFECTS: Record<ControlName, Effect> = {
   retry: async (tx, row, _call, now) => {
     await measureAnew(tx, row, now);
     await liftStops(tx, row);
-    // Retrying a host while the rollout runs forgives no failure.
+    // A retry resets the failure count only if the rollout has stopped.
     const isStopped = isHeld(withoutHold(row.holds, "promotion")) || isFinalState(row.state) || row.kind === "catch_up";
     await setHolds(tx, row, clearedHolds(row.holds), isStopped ? now : undefined);
     if (isFinalState(row.state)) {
@@ -259,7 +259,7 @@ async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promis
   await waiveEvidence(tx, row, wave.k);
 }
 
-/** Overrides the gates for the waves in which they hold. Other waves are still checked. */
+/** Overrides the gates in the waves where they hold the rollout. Other waves are still checked. */
 async function waiveGates(tx: Db, row: RolloutRow, hasAcceptedDrops: boolean): Promise<void> {
   // Analysis is overridden check by check.
   if (row.holds.analysis !== undefined) await overrideHoldingChecks(tx, row);

@@ -2,11 +2,11 @@
 import { isInFlight, PHASES, type Direction, type Phase } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 
-/** Attempts `a` that ended otherwise than in a lasting forward success. A partial index has them. */
+/** SQL: attempt `a` failed, was cancelled, regressed, or was a rollback. The condition matches a partial index. */
 export const NOTABLE_ATTEMPT = `(a.phase in ('failed', 'rolled_back', 'cancelled') or a.regressed_at is not null
   or a.phase = 'succeeded' and (a.direction = 'back' or a.failure_class is not null))`;
 
-/** As a list, so that the index of open attempts skips the pending ones. */
+/** The in-flight phases as an SQL list, which lets the index of open attempts skip the pending ones. */
 export const IN_FLIGHT_PHASES = `(${PHASES.filter(isInFlight)
   .map((phase) => `'${phase}'`)
   .join(", ")})`;
@@ -21,10 +21,10 @@ export const ITS_ATTEMPT = `cross join lateral (select * from attempts
 export const ITS_TARGET = `cross join lateral (select * from targets
   where fleet = a.fleet and n = a.n and host = a.host and attempt = a.attempt offset 0) t`;
 
-/** `k` null: the whole rollout. */
+/** If `k` is null, the scope is the entire rollout. */
 export type WaveScope = { fleet: string; n: number; k: number | null; direction: Direction };
 
-/** Current attempts by phase. Phases without any are absent. */
+/** Counts the current attempts by phase. Empty phases are omitted. */
 export async function countByPhase(db: Db, at: WaveScope): Promise<Partial<Record<Phase, number>>> {
   const { rows } = await db.query<{ phase: Phase; count: number }>(
     `select phase, sum(count)::int as count from attempt_counts
@@ -62,14 +62,17 @@ export const OFFLINE_BY_WAVE = `
     group by 1, 2`;
 
 /**
- * SQL: the targets of rollout `$1`/`$2` whose wave and direction meet `condition`, without those that are cancelled or wait
- * offline. These cannot fail, so they must not raise the number of failures that a percentage allows.
+ * SQL: the number of targets of rollout `$1`/`$2` whose wave and direction meet `condition`, without those that are
+ * cancelled or wait offline. These cannot fail, so they must not raise the number of failures that a percentage allows.
  */
 export const reachableTargets = (condition: string): string =>
   `((select coalesce(sum(count), 0) from attempt_counts where fleet = $1 and n = $2 and phase <> 'cancelled' and ${condition})
     - (select coalesce(sum(count), 0) from (${OFFLINE_BY_WAVE}) offline where ${condition}))::int`;
 
-/** The hosts of wave `v` of rollout `$1`/`$2`. After a retry, its own `size` counts only the retried ones. */
+/**
+ * SQL: the number of hosts in wave `v` of rollout `$1`/`$2`. The `size` column is not enough, because after a retry it
+ * counts only the retried hosts.
+ */
 export const WAVE_SIZE = `greatest(least(v.size, ${reachableTargets("wave = v.k")}), (select sum(count) from attempt_counts
   where (fleet, n, wave) = (v.fleet, v.n, v.k) and direction = 'forward' and phase = 'succeeded'), 1)::int`;
 

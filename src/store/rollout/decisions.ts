@@ -10,7 +10,7 @@ import type { RolloutName } from "./rollout-name.ts";
 
 const MAX_ERROR_CHARS = 400;
 const GROUP = "wave, direction, is_step_back, version, has_config";
-/** Of more, the oldest are not recorded. */
+/** The most decisions that one read returns. Older ones beyond this limit are left out of the Temporal history. */
 const MAX_READ = 5_000;
 
 /** After a retry or a resume, each topic starts again. */
@@ -66,7 +66,7 @@ async function hasTopic(db: Db, { fleet, n }: RolloutName, decision: Decision): 
   return (await db.query(text, [fleet, n, paceOf(decision)?.topic])).rowCount === 1;
 }
 
-/** Names the hosts that a wave leaves behind. At its end, only offline ones are still pending. */
+/** Records the hosts that a wave skips. When a wave ends, only offline hosts are still pending. */
 export async function recordOfflineHosts(tx: Db, name: RolloutName, k: number, now: Date): Promise<void> {
   const { rows } = await tx.query<{ host: string }>(
     "select host from attempts where fleet = $1 and n = $2 and wave = $3 and finished_at is null and phase = 'pending'",
@@ -91,7 +91,10 @@ export async function recordRound(tx: Db, name: RolloutName, now: Date): Promise
   await recordDecision(tx, name, { kind: "verdict", wave: "catch-up", hosts, bakeMs: null, flow: [] }, now);
 }
 
-/** Records a control before what `effect` decides. Its own message reports it, so it is never due. */
+/**
+ * Records a control, ordered before the decisions that `effect` records. It has no due time, because the control's own
+ * Temporal message reports it.
+ */
 export async function recordControl(
   tx: Db,
   { fleet, n }: RolloutName,
@@ -149,7 +152,7 @@ export async function readRecordedId(db: Db, fleet: string): Promise<number> {
   return rows[0]?.id ?? 0;
 }
 
-/** Also deletes the catch-up's decisions up to `afterId`, which a history has. */
+/** Also deletes the catch-up's old decisions up to `afterId`, which are already in a Temporal history. */
 export async function writeRecordedId(db: Db, fleet: string, afterId: number, lastId: number): Promise<void> {
   await db.query(
     `with recorded as (delete from rollout_decisions where fleet = $1 and n = 0 and id <= $2

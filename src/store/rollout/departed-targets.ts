@@ -14,7 +14,7 @@ import { assignWave } from "./targets.ts";
 const IS_UPDATED = `((select bool_or(not a.is_replaced and a.direction = 'forward' and a.phase not in ('pending', 'cancelled', 'failed', 'rolled_back'))
   from attempts a where (a.fleet, a.n, a.host) = ($1, $2, w.host)) is true)`;
 
-/** It shut down in an orderly way before it took up its offer, like a pod that was terminating already. */
+/** SQL: the host shut down cleanly before it applied its offer, like a pod that was already terminating. */
 const WAS_UNTOUCHED = `(${hasSaidGoodbye("w.host")} and (select bool_or(a.phase = 'offered' and a.part = 'config' and t.to_version is null
     and c.remote_config_hash is distinct from t.to_config_hash)
   from attempts a ${ITS_TARGET} join agents c on c.uid = a.host where (a.fleet, a.n, a.host) = ($1, $2, w.host)) is true)`;
@@ -27,7 +27,7 @@ export async function readOpenChange(db: Db, fleet: string): Promise<RolloutName
   return rows[0];
 }
 
-/** Call it after recording these departures, and before their attempts end. */
+/** Adds these departures to the rollout's attrition. Call it after recording them, and before their attempts end. */
 export async function countDepartures(
   tx: Db,
   { fleet, n, attrition }: RolloutRow,
@@ -52,7 +52,10 @@ export async function countDepartures(
   await tx.query("update rollouts set attrition = $3 where fleet = $1 and n = $2", [fleet, n, jsonb(after)]);
 }
 
-/** A supervisor also says goodbye during an update, so its own goodbye counts only after a success. */
+/**
+ * Reads how the updated hosts left. A supervisor also disconnects cleanly during an update, so that counts as orderly
+ * only after a successful attempt.
+ */
 async function readManner(db: Db, { fleet, n }: RolloutName, hosts: readonly string[], now: Date): Promise<Manner> {
   const { rows } = await db.query<{ isOrderly: boolean | null; lastOffer: Date | null; newcomers: number | null }>(
     `select bool_and(${hasSaidGoodbye("w.host")} or w.phase = 'succeeded' and ${hasCollectorSaidGoodbye("w.host")}) as "isOrderly",
@@ -79,7 +82,7 @@ export async function countRemaining(db: Db, { fleet, n }: RolloutName, limit: n
   return rows[0]?.count ?? 0;
 }
 
-/** Whether a host left, or was deleted, before any wave took it. */
+/** Whether a host left, or was deleted, before it was assigned to a wave. */
 export async function hasLostTarget(db: Db, { fleet, n }: RolloutName): Promise<boolean> {
   const { rowCount } = await db.query(
     `select from targets t ${ITS_ATTEMPT} where t.fleet = $1 and t.n = $2 and t.wave is null and (a.code = 'deleted' or ${hasDeparted("t.host")})
@@ -104,7 +107,7 @@ export async function hasPresentTarget(db: Db, { fleet, n }: RolloutName): Promi
 const ENDS = `(a.n > 0 and a.direction = 'back' or a.phase not in ('pending', 'rolling_back') and (select b.code from attempts b
   where (b.fleet, b.n, b.host, b.attempt) = (a.fleet, a.n, a.host, a.attempt - 1)) is distinct from 'left')`;
 const BLOCKS_WAVE = "(a.n > 0 and a.phase = 'pending' and a.wave is not null)";
-/** `is true` rules out the index of open attempts, which has every host of a rollout. */
+/** `is true` keeps PostgreSQL from using the index of open attempts, which would read every host of a rollout. */
 const ITS_OPEN_ATTEMPTS = "departures d join attempts a on a.host = d.host and (a.finished_at is null) is true";
 
 /** Attempt `a` is its target's only one, and nothing was sent that a rollback would have to undo. */
@@ -142,8 +145,9 @@ export async function readRolloutsWithDeparted(db: Db, now: Date): Promise<Rollo
 }
 
 /**
- * Frees their slots and takes them out of their waves. Those that were offered the change stay pending until they are
- * forgotten, in case they return. An update that was being reverted has failed already, so it only loses the rest of its time.
+ * Frees the slots of departed hosts and removes them from their waves. Hosts that were offered the change stay pending
+ * until they are forgotten, in case they return. An attempt that was being reverted has already failed, so its deadline
+ * just expires early.
  */
 export async function releaseDeparted(tx: Db, { fleet, n, ending, finishedAt }: RolloutRow, now: Date): Promise<void> {
   await dropLostTargets(tx, { fleet, n });

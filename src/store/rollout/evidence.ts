@@ -4,18 +4,21 @@ import { isHealthyAgent } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
 import type { RolloutName } from "./rollout-name.ts";
 
-/** Of collector `c` and its target `t`. */
+/** SQL: collector `c` is healthy, ignoring the components that were already unhealthy for target `t`. */
 export const IS_HEALTHY = "(c.healthy and c.unhealthy_components <@ t.unhealthy_before)";
-/** Collector `c` of target `t` is down or unhealthy. One that waits for its first configuration is expected to be. */
+/**
+ * SQL: collector `c` of target `t` is down or unhealthy. A collector that awaits its first configuration does not
+ * count.
+ */
 export const IS_DOWN = `(not ${isHealthyAgent("c")} and (c.remote_config_hash is not null or t.to_config_hash is null))`;
 /** What an offer records as the target's `unhealthy_before`. */
 export const UNHEALTHY_PARTS = `c.unhealthy_components || case when ${IS_DOWN} then array['${WHOLE_COLLECTOR}'] end`;
 
-/** Another fleet may have given the host something else since. */
+/** SQL: collector `c` still has the change of target `t`. Another fleet may have updated the host since. */
 export const KEEPS_CHANGE = `(coalesce(c.version = t.to_version, true) and coalesce(t.to_config_hash in (c.remote_config_hash, c.sent_config_hash), c.remote_config_hash = t.to_config_hash, true))`;
 
 export type Evidence = {
-  /** Updated hosts of the wave that are healthy and connected. One is enough, so it counts no further. */
+  /** The number of the wave's updated hosts that are healthy and connected, capped at 1 because one is enough. */
   healthy: number;
   /** No target of the rollout has succeeded or is still open. Ephemeral hosts that have merely left will be replaced. */
   isLost: boolean;
@@ -43,8 +46,8 @@ export async function readEvidence(
 }
 
 /**
- * Hosts that were unhealthy before come last, so a wave without a selector has only those when no healthy host was left for it.
- * Nothing can be learned from it, and the evidence of the wave before it stands.
+ * Whether a wave without a selector has only hosts that were already unhealthy. Such hosts are ordered last, so no
+ * healthy host was left. The wave proves nothing, and the previous wave's evidence is used instead.
  */
 async function hasOnlyUnhealthyHosts(db: Db, { fleet, n }: RolloutName, k: number): Promise<boolean> {
   const { rows } = await db.query<{ only: boolean | null }>(
@@ -64,7 +67,7 @@ async function waveBefore(db: Db, { fleet, n }: RolloutName, k: number): Promise
   return rows[0]?.k ?? 0;
 }
 
-/** A person has accepted that wave `k` has no healthy host. */
+/** Records that an operator has accepted that wave `k` has no healthy host. */
 export async function waiveEvidence(tx: Db, { fleet, n }: RolloutName, k: number): Promise<void> {
   await tx.query("update waves set evidence_waived = true where fleet = $1 and n = $2 and k = $3", [fleet, n, k]);
 }
@@ -77,7 +80,7 @@ export async function extendBake(tx: Db, { fleet, n }: RolloutName, k: number, h
   );
 }
 
-/** Wave `k` waits for a healthy updated host, and does not pause yet. */
+/** Starts the grace period, in which wave `k` waits for a healthy updated host before the rollout pauses. */
 export async function beginGrace(tx: Db, { fleet, n }: RolloutName, k: number, now: Date): Promise<void> {
   await tx.query("update waves set grace_since = $4 where fleet = $1 and n = $2 and k = $3", [fleet, n, k, now]);
 }

@@ -1,6 +1,6 @@
 /**
- * A rollout keeps the policy that it was planned with, except for its maintenance windows. Those say when hosts may be
- * disturbed, not what a change has to prove, so they follow Git in both directions, as freezes do.
+ * A rollout keeps the policy that it was planned with, except for its maintenance windows. Windows define when hosts
+ * may be disturbed, not what a change must prove. So, like freezes, they follow Git whether it widens or narrows them.
  */
 import { findObject, policyOf } from "../../domain/gitops/snapshot.ts";
 import { freezePolicy, type FrozenPolicy } from "../../domain/rollout/policy.ts";
@@ -38,7 +38,10 @@ export async function followWindows(tx: Db, policies: readonly FleetPolicy[], no
   }));
 }
 
-/** For a rollout that a retry has reopened: its skip has ended, and Git may have other windows by now. */
+/**
+ * For a rollout that a retry has reopened: clears its `skip-window` control, and applies the windows that are in Git
+ * now.
+ */
 export async function resetWindows(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   await tx.query("update rollouts set window_skip = null where fleet = $1 and n = $2 and window_skip is not null", [
     fleet,

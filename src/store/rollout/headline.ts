@@ -1,4 +1,4 @@
-/** Finds the failure that a stopped rollout leads with. */
+/** Finds the failure to show first in a stopped rollout's reason. */
 import { describeHeadline, type FailedHost } from "../../domain/explain/describe-headline.ts";
 import type { Db } from "../database.ts";
 import { ITS_TARGET } from "./counts.ts";

@@ -15,7 +15,7 @@ const ofUpdater = (collector: string, value: string): string => `(select ${value
 export const allowsDowngradeOf = (collector: string): string =>
   ofUpdater(collector, `up.attributes->>'${BRAND.attributes.allowDowngrade}' = 'true'`);
 
-/** `Downgrades.stepDown`. Attempts of older releases have no `ran_version`. */
+/** SQL for `Downgrades.stepDown` of the collector with this alias. Attempts of older releases have no `ran_version`. */
 export const stepDownOf = (collector: string): string => `coalesce(
   ${ofUpdater(
     collector,
@@ -73,9 +73,9 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
        else a.offered_at is not null and a.code is distinct from 'moved' and (c.version = t.to_version or c.remote_config_hash = t.to_config_hash) end) end`;
 
 /**
- * The unfinished changes of these hosts. A change is finished for a host when a later rollout has succeeded on it, or the
- * planner has found it at its fleet's good state. A retry or a rollback makes the change unfinished again, except on a host
- * that has left the fleet and that the rollback does not return. `skip`: rollouts whose targets are of no interest.
+ * The unfinished changes of these hosts. A change is finished for a host when a later rollout has succeeded on it, or
+ * the planner has found it at its fleet's good state. A retry or a rollback makes the change unfinished again, except
+ * on a host that has left the fleet and that the rollback does not return. `skip`: rollouts to ignore.
  */
 export async function readOrigins(
   db: Db,
@@ -113,7 +113,10 @@ export async function readOrigins(
   return new Map(rows.map(({ host, ...origin }) => [host, origin]));
 }
 
-/** Of these hosts, those that were in this fleet, and on which another fleet's rollout has succeeded since its baseline. */
+/**
+ * The hosts that were once in this fleet, and that another fleet's rollout has updated since this fleet's last known
+ * good commit.
+ */
 export async function readReturners(
   db: Db,
   { name, baseline }: FleetRow,
@@ -131,7 +134,7 @@ export async function readReturners(
   return new Set(rows.map(({ host }) => host));
 }
 
-/** These hosts run their fleet's good state, so their earlier changes are finished. */
+/** Records that these hosts run their fleet's last known good state, so their earlier changes are finished. */
 export async function settleHosts(tx: Db, hosts: readonly string[], now: Date): Promise<void> {
   if (hosts.length > 0) await tx.query("update wanted set settled_at = $2 where host = any($1::uuid[])", [hosts, now]);
 }
@@ -142,7 +145,10 @@ const rebased = (
 ): string => `to_${part} = case when c.${reported} = t.back_${part} then coalesce(t.to_${part}, t.from_${part}) else t.to_${part} end,
   from_${part} = case when c.${reported} = t.back_${part} then t.back_${part} else t.from_${part} end`;
 
-/** These hosts have returned to their good state. Their pending targets start from there, and bring the whole change. */
+/**
+ * Call this after hosts have returned to their last known good state. Their pending targets then start from that state,
+ * and apply the entire change.
+ */
 export async function rebaseTargets(tx: Db, hosts: readonly string[]): Promise<void> {
   await tx.query(
     `update targets t set ${rebased("version", "version")}, ${rebased("config_hash", "remote_config_hash")}
@@ -153,7 +159,7 @@ export async function rebaseTargets(tx: Db, hosts: readonly string[]): Promise<v
   );
 }
 
-/** Records each successful step back as the return that it was, and adds the attempt that brings the change. */
+/** Records each successful step back as a rollback attempt, and adds the attempt that applies the change. */
 export async function finishStepsBack(
   tx: Db,
   fleet: string,

@@ -18,22 +18,31 @@ import { recordHosts } from "./decisions.ts";
 import { bakeAfterGrace, IS_HEALTHY } from "./evidence.ts";
 import type { RolloutName } from "./rollout-name.ts";
 
-/** Of target `t`. A host that has moved, has left, is deleted, or that another attempt restarts says nothing about this rollout. */
+/**
+ * SQL for the condition of target `t`. A host that has moved, has left, was deleted, or is busy with another attempt
+ * counts as healthy, because it is no evidence about this rollout.
+ */
 const CONDITION = `case when c.uid is null or (a.direction, a.phase) <> ('forward', 'succeeded') or a.regressed_at is not null
     or ${hasDeparted("a.host")} or (select fleet from wanted where host = a.host) is distinct from a.fleet
     or ${hasAttemptInFlight("a.host")} then 'healthy'
   when not c.connected then 'offline' when ${IS_HEALTHY} then 'healthy' else 'unhealthy' end`;
 const SEEMS_UNWELL = "(not c.connected or not c.healthy or c.unhealthy_components <> '{}')";
 
-/** The present condition of the targets `x`. */
+/** A CTE with the current condition of each target in `x`. */
 const OBSERVED = `observed as materialized (select fleet, n, host, attempt, a.wave, ${CONDITION} as condition
   from x join targets t using (fleet, n, host) join attempts a using (fleet, n, host, attempt) left join agents c on c.uid = host)`;
-/** The observed targets `s` whose watch `h` is out of date. `$1`: hosts that are unhealthy since then have regressed. */
+/**
+ * The observed targets `s` whose watch `h` is out of date. A host that has been unhealthy since `$1` or earlier has
+ * regressed.
+ */
 const OUTDATED = `from observed s left join host_watches h using (fleet, n, host)
   where s.condition <> coalesce(h.condition, 'healthy') or s.condition = 'unhealthy' and h.since <= $1`;
 const lastingSince = (now: Date): Date => new Date(now.getTime() - UNHEALTHY_FOR_MS);
 
-/** Open rollouts with hosts for `updateWatches`, among `hosts` or all. It starts from the unwell ones, which are few. */
+/**
+ * Finds the open rollouts and hosts that need `updateWatches`, optionally only among `hosts`. The query starts from
+ * unhealthy and offline hosts, which are few.
+ */
 export async function findOutdatedWatches(
   db: Db,
   now: Date,
@@ -59,8 +68,9 @@ export async function findOutdatedWatches(
 type Observed = { host: string; attempt: number; wave: number | null; condition: Condition; before: HostWatch | null };
 
 /**
- * Records the condition of `hosts`, or of all updated hosts, and marks regressions: they count against the threshold, and
- * their phase stays. Returns the waves with new regressions. Call it with the rollout's row locked.
+ * Records the condition of `hosts`, or of all updated hosts, and marks regressions: they count toward the threshold,
+ * but the attempt's phase does not change. Returns the waves with new regressions. Call it with the rollout's row
+ * locked.
  */
 export async function updateWatches(
   tx: Db,
@@ -100,7 +110,7 @@ export async function updateWatches(
   return new Set(watches.flatMap(({ isRegressed, wave }) => (isRegressed ? [wave] : [])));
 }
 
-/** By wave. Waves without such hosts are absent. */
+/** Counts unhealthy and offline updated hosts by wave. Waves without any are omitted. */
 export async function readUnwellHosts(db: Db, { fleet, n }: RolloutName, now: Date): Promise<UnwellHosts[]> {
   const { rows } = await db.query<UnwellHosts>(
     `select v.name as wave, x.unhealthy, x.offline, x.gone, ${WAVE_SIZE} as size,
@@ -130,7 +140,7 @@ export async function readTroubles(db: Db, { fleet, n }: RolloutName): Promise<H
   return rows[0];
 }
 
-/** For `resume`. Hosts that go offline later count again. */
+/** For `resume`: accepts the hosts that are offline now. Hosts that go offline later count again. */
 export async function acceptOfflineHosts(tx: Db, { fleet, n }: RolloutName): Promise<void> {
   await tx.query("update rollouts set attrition = null where fleet = $1 and n = $2", [fleet, n]);
   await tx.query("update host_watches set is_accepted = true where fleet = $1 and n = $2 and condition = 'offline'", [

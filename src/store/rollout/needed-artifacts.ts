@@ -12,10 +12,10 @@ import { ITS_TARGET } from "./counts.ts";
 import { changeRollout } from "./rollout-state.ts";
 import type { RolloutRow } from "./rollouts.ts";
 
-/** `isRunning`: these targets run the version already. `version` null: they go back, but to no known version. */
+/** `isRunning`: these targets run the version already. `version` is null if they roll back to an unknown version. */
 export type Needed = Platform & { distribution: string; version: string | null; isRunning: boolean; targets: number };
 
-/** Open targets that get a version, by release and platform. It reads all of them. */
+/** Counts the open targets that get a version, by release and platform. It reads every open target. */
 export async function readNeeded(db: Db, { fleet, n, distribution }: RolloutRow): Promise<Needed[]> {
   if (distribution === null) return [];
   const { rows } = await db.query<Needed>(
@@ -53,7 +53,10 @@ async function readAvailability(db: Db, needed: readonly Needed[]): Promise<Arti
   return rows;
 }
 
-/** The status note for the artifacts that a rollout still needs; null: they have all their copies, or it needs none. */
+/**
+ * The status note for the artifacts that a rollout still needs. Null if they have all their copies, or if it needs
+ * none.
+ */
 export async function evaluateArtifacts(
   db: Db,
   needed: readonly Needed[],
@@ -62,7 +65,7 @@ export async function evaluateArtifacts(
   return describeAvailability(await readAvailability(db, needed), minCopies);
 }
 
-/** Changes whenever `evaluateArtifacts` may come to another result for the same targets. */
+/** A fingerprint that changes whenever `evaluateArtifacts` could return a different result for the same targets. */
 export async function readArtifactStock(db: Db): Promise<string> {
   const { rows } = await db.query<{ stock: string | null }>(
     `select sum(hashtextextended(it, 0))::text as stock from (

@@ -14,12 +14,12 @@ export type OpenRollout = {
   version: string | null;
   /** Aborted, superseded with nothing in progress, or about to roll back: its workflow must reload its rows. */
   isOver: boolean;
-  /** It waits for a window that is open by now: it woke before the clock was put forward. */
+  /** The rollout still waits for a window that has already opened, for example because the clock was set forward. */
   isDue: boolean;
-  /** A change whose workflow has worked on it in this run: one that is started now replaces a lost one. */
+  /** A workflow has already worked on this run of the rollout, so a workflow that starts now replaces a lost one. */
   isBegun: boolean;
   holds: Holds;
-  /** Of a catch-up on hold: the intents of its pending, connected hosts. */
+  /** For a held catch-up, the intents of its pending, connected hosts. Otherwise empty. */
   waiting: Intent[];
 };
 
@@ -29,8 +29,9 @@ export const WAITING_INTENTS = `array(select distinct coalesce(a.intent, 'catch_
     and (select connected from agents where uid = a.host))`;
 
 /**
- * Open changes, and catch-ups that end, or have a host that can be offered now or is in flight. With many fleets,
- * PostgreSQL would answer the last `exists` by reading the open attempts of all rollouts; the hint prevents that.
+ * Returns open rollouts, including a catch-up only if it is ending, or has a host that is in flight or ready for an
+ * offer. With many fleets, PostgreSQL would answer the last `exists` by reading the open attempts of all rollouts;
+ * `offset 0` prevents that.
  */
 export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
   const { rows } = await db.query<OpenRollout>(
@@ -54,7 +55,10 @@ export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
   return rows;
 }
 
-/** Ended rollouts with attempts in flight: hosts past the stop, which always run to their end. */
+/**
+ * Finished rollouts that still have attempts in flight. An update that has already stopped the supervisor always runs
+ * to its end.
+ */
 export async function endedWithHostsInFlight(db: Db): Promise<{ fleet: string; n: number }[]> {
   const { rows } = await db.query<{ fleet: string; n: number }>(
     `select fleet, n from (select distinct fleet, n from attempt_counts where phase in ${IN_FLIGHT_PHASES}) c
@@ -65,7 +69,7 @@ export async function endedWithHostsInFlight(db: Db): Promise<{ fleet: string; n
   return rows;
 }
 
-/** Open changes of fleets that are not among these. */
+/** Open rollouts, excluding catch-ups, whose fleet is not in `fleets`. */
 export async function orphanedRollouts(db: Db, fleets: readonly string[]): Promise<{ fleet: string; n: number }[]> {
   const { rows } = await db.query<{ fleet: string; n: number }>(
     `select fleet, n from rollouts where kind = 'change' and finished_at is null and ending is null

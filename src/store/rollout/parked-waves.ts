@@ -3,14 +3,15 @@ import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
 import type { RolloutName } from "./rollout-name.ts";
 
-/** A window that never opens has a later time than a date can hold. */
+/** Later times are stored as null. A window that never opens has a time beyond the range of a date. */
 const LAST_DATE_MS = Date.UTC(9999, 0);
 
 export type ParkedWave = RolloutName & { workflowId: string; token: string };
 
 /**
- * Returns false unless the wave waits for a person, a time or an offline host. Other waits, such as for a slot or for
- * another fleet's offer to a host, can end without any change of this rollout or of its hosts.
+ * Parks the wave only if it waits for an operator, a time or an offline host, and otherwise returns false. Other waits,
+ * such as for a slot or for another fleet's offer to a host, can end without any change of this rollout or of its
+ * hosts.
  */
 export async function parkWave(
   db: Db,

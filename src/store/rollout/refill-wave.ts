@@ -10,7 +10,9 @@ import type { RolloutRow, WaveRow } from "./rollouts.ts";
 import { assignWave } from "./targets.ts";
 import { findRefused, readMembers, withoutRefused } from "./wave-hosts.ts";
 
-/** Only after half of the wave has left: with steady turnover, replacing each host would never end. */
+/**
+ * Picks replacements only after half of the wave has left. With steady turnover, replacing every host would never end.
+ */
 export async function readTurnover(db: Db, row: RolloutRow, wave: WaveRow, now: Date): Promise<Turnover> {
   const { rows } = await db.query<{ remaining: number }>(
     `select count(*) filter (where c.uid is not null and (a.phase <> 'succeeded' or ${KEEPS_CHANGE} and (t.to_config_hash is null or c.remote_config_hash is not null)))::int as remaining
@@ -28,7 +30,10 @@ export async function readTurnover(db: Db, row: RolloutRow, wave: WaveRow, now: 
   return { remaining, replacements: pickReplacements(rule, members, remaining), isCovered };
 }
 
-/** The bake starts again, in case the change was what ended the hosts. Only once, because hosts may live shorter than a bake. */
+/**
+ * The first refill restarts the bake, in case the change caused the hosts to leave. Later refills do not, because hosts
+ * may live for less time than a bake.
+ */
 export async function refillWave(
   tx: Db,
   { fleet, n }: RolloutRow,

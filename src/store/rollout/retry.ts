@@ -63,7 +63,10 @@ export async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: re
   if (row.ending === "rollback") await refillWaves(tx, row);
 }
 
-/** If a wave's host has left the fleet, the waves choose again. Otherwise the retry could start without a canary. */
+/**
+ * If a wave's host has left the fleet, unassigns all pending hosts so that the waves are filled again. Otherwise the
+ * retry could start without a canary.
+ */
 async function refillWaves(tx: Db, { fleet, n }: RolloutRow): Promise<void> {
   const { rows } = await tx.query<{ host: string }>(
     `select host from attempts where fleet = $1 and n = $2 and phase = 'pending' and finished_at is null
@@ -81,7 +84,10 @@ async function refillWaves(tx: Db, { fleet, n }: RolloutRow): Promise<void> {
   await tx.query("update waves set state = 'pending', finished_at = null where fleet = $1 and n = $2", [fleet, n]);
 }
 
-/** While Git's state is not the good one, only the planner knows a retried host's goal. It plans cancelled hosts again. */
+/**
+ * Cancels just-retried catch-up attempts if Git's state is not the last known good state. Only the planner then knows
+ * what each host should get, and it plans cancelled hosts again.
+ */
 export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): Promise<void> {
   const { rows } = await tx.query<{ host: string }>(
     `select host from attempts where fleet = $1 and n = 0 and phase = 'pending' and since = $2
@@ -98,7 +104,9 @@ export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): P
   );
 }
 
-/** k of the wave that is running, else of the next that will. A wave that ended because all hosts had failed runs again. */
+/**
+ * The index of the running wave, or else of the next one. A wave that ended because all hosts had failed runs again.
+ */
 async function currentWave(tx: Db, row: RolloutRow): Promise<number | null> {
   const waves = await readWaves(tx, row.fleet, row.n);
   const running = waves.find(({ state }) => state === "running" || state === "baking");

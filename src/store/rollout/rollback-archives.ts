@@ -10,7 +10,10 @@ const VERSION = "coalesce(t.back_version, case when t.to_version is not null the
 /** The first condition selects the partial index. */
 const LACKS_ARCHIVE = `t.way_back <> 'yes' and t.way_back = 'no_way_back' and ${VERSION} is not null`;
 
-/** The builds that such targets of open rollouts would return to; for each rollout, those with the most hosts. */
+/**
+ * The missing archives that open rollouts would need for a rollback. For each rollout, returns only those that the most
+ * hosts need.
+ */
 export async function readRollbackBuilds(
   db: Db,
   only: { fleets?: readonly string[] | undefined; n?: number },
@@ -28,7 +31,10 @@ export async function readRollbackBuilds(
   return rows;
 }
 
-/** As in the planner, a host's first configuration has nothing to return to, with or without the archive. */
+/**
+ * SQL: this archive is all that target `t` lacks for a rollback. As in the planner, a host's first configuration has no
+ * rollback target, with or without the archive.
+ */
 const NEEDS_ONLY_IT = `${LACKS_ARCHIVE} and ${VERSION} = $2
   and (t.back_version is not null or t.to_config_hash is null or t.from_config_hash is not null)
   and (select (service_name, os, arch) = ($1, $3, $4) from agents where uid = t.host)`;

@@ -3,7 +3,7 @@ import { ARCHES, SYSTEMS, type ArtifactRef } from "../../domain/artifact/asset.t
 import type { Db } from "../database.ts";
 import type { RolloutRow } from "./rollouts.ts";
 
-/** An earlier failure to fetch an archive is tried once more. */
+/** Fetch failures count only from this time on. An archive that failed earlier is fetched again. */
 export const fetchesCountFrom = ({ failuresFrom, createdAt }: RolloutRow): Date =>
   failuresFrom !== null && failuresFrom > createdAt ? failuresFrom : createdAt;
 
@@ -19,7 +19,7 @@ export async function readUnpublished(db: Db, row: RolloutRow): Promise<Artifact
   return rows;
 }
 
-/** Whether a fetch of this release has failed since then. */
+/** Whether a fetch of this release has failed at or after `since`. */
 export async function hasFailedSince(
   db: Db,
   { distribution, version }: { distribution: string; version: string },

@@ -1,4 +1,7 @@
-/** What a rollout changes, as versions and settings. Stops keep it, and rollbacks look for it on hosts. */
+/**
+ * What a rollout changes, as versions and settings. Stops store this change, and rollbacks use it to find the hosts
+ * that have it.
+ */
 import { hash } from "node:crypto";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
 import {
@@ -19,16 +22,22 @@ import type { Db } from "../database.ts";
 
 type RolloutName = { fleet: string; n: number };
 
-/** A target may have a part of the change already, from an unfinished earlier rollout. Then only its rollback target says so. */
+/**
+ * SQL: target `t` changes this part. A host may already have the part from an unfinished earlier rollout, in which case
+ * only its rollback target shows the difference.
+ */
 export const changesPart = (
   part: "version" | "config_hash",
 ): string => `(t.to_${part} is not null or t.back_${part} is not null)
    and coalesce(t.to_${part}, t.from_${part}) is distinct from coalesce(t.back_${part}, t.from_${part})`;
 
-/** Parsing every host's configuration would take too long, so this many stand for a rollout. */
+/** Parsing every host's configuration would take too long, so only this many are sampled for each rollout. */
 const SAMPLE = 20;
 
-/** The change of the fleet's own hosts, and that of the `hosts` that it moves in. */
+/**
+ * Returns up to two changes: one for the fleet's existing hosts, and one, with `hosts` set, for the hosts that move
+ * into the fleet.
+ */
 export async function readChanges(db: Db, name: RolloutName): Promise<(RolloutChange & Pick<Stop, "hosts">)[]> {
   const { rows } = await db.query<{ version: string | null; hosts: string[] | null }>(
     `select array_agg(t.host::text order by t.ord) filter (where t.is_newcomer) as hosts,
@@ -45,7 +54,7 @@ export async function readChanges(db: Db, name: RolloutName): Promise<(RolloutCh
 export const readStops = async (db: Db, name: RolloutName, cause: StopCause): Promise<Stop[]> =>
   (await readChanges(db, name)).map((change) => ({ ...cause, ...change, rollout: `${name.fleet}/${name.n}` }));
 
-/** Pairs that differ in how much they grow come first in the sample, because they are different changes. */
+/** The sample prefers configuration pairs with distinct size differences, because those must be distinct changes. */
 async function readConfigChanges(
   db: Db,
   { fleet, n }: RolloutName,

@@ -17,14 +17,20 @@ import { announce } from "./announce.ts";
 import { noteBlocked, noteRolloutEnd } from "../notify/notify-rollout.ts";
 import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 
-/** Waiting targets of an ending that is for good; after a success or failure those left offline go to catch-up as they are. */
+/**
+ * The outcomes that cancel pending targets, with the code to use. After a success or failure, offline targets stay
+ * pending and catch-up handles them.
+ */
 const CANCELS: Partial<Record<FinalState, CancelCode>> = {
   aborted: "aborted",
   superseded: "superseded",
   rolled_back: "rolled_back",
 };
 
-/** Ends the rollout. Nothing happens when it has ended already, or a control came first. `because` is shown, if the outcome does not speak for itself. */
+/**
+ * Ends the rollout. Does nothing if it has already ended, or if a control came first. `because`, if set, replaces the
+ * generated reason.
+ */
 export async function endRolloutRow(
   tx: Db,
   fleet: string,
@@ -126,7 +132,10 @@ export async function proveNewest(tx: Db, fleet: string): Promise<void> {
   );
 }
 
-/** A rollout without hosts ends when it is promoted or resumed, which proves nothing. */
+/**
+ * Whether no host ran the change. Such a rollout succeeds when it is promoted or resumed, which does not show that the
+ * change is good.
+ */
 async function hadNoHost(db: Db, { fleet, n }: RolloutRow): Promise<boolean> {
   const { rowCount } = await db.query(
     `select where not exists (select from attempts where fleet = $1 and n = $2 and phase = 'succeeded')
@@ -136,7 +145,10 @@ async function hadNoHost(db: Db, { fleet, n }: RolloutRow): Promise<boolean> {
   return rowCount === 1;
 }
 
-/** A rollout of a version can succeed on hosts that have no configuration yet, which leaves that untried. */
+/**
+ * Makes the rollout the last known good state. `hasRun` is false if it updated only the version of hosts without a
+ * configuration, so that the configuration is untested.
+ */
 async function makeBaseline(tx: Db, { fleet, n, commit, version }: RolloutRow): Promise<void> {
   await tx.query(
     `update fleets set baseline = $3::jsonb || jsonb_build_object('hasRun',

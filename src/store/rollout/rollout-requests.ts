@@ -16,15 +16,15 @@ export type ControlCall = RequestedControl & {
   token?: ActingToken | undefined;
   /** The unverified sender named in a Temporal message. */
   claimed?: string | undefined;
-  /** Names of fields in the message that are not ours. */
+  /** The names of unknown fields in the message. */
   extraKeys?: string[] | undefined;
-  /** Why the message is refused as a whole, whatever the rollout's state. */
+  /** Why the message is malformed. If set, the control is refused regardless of the rollout's state. */
   unreadable?: string | undefined;
 };
 
 /** A control as the worker receives it. Its fields are untrusted unless a stored request confirms them. */
 export type SentControl = ControlCall & {
-  /** Row that the API wrote. */
+  /** The ID of the request that the API stored. */
   request?: string | undefined;
 };
 
@@ -36,14 +36,20 @@ const NOBODY: Record<Exclude<ControlVia, "api">, string> = {
 };
 const KEPT_DAYS = 30;
 
-/** One person's one control under one key, on one rollout: also the id of its update, so that no two of them meet there. */
+/**
+ * Derives a request ID from the rollout, control, user and idempotency key. It is also the ID of the Temporal update,
+ * so different requests never collide there.
+ */
 export const requestIdOf = ({ fleet, n, control, principal, key }: ControlCall): string =>
   createHash("sha256")
     .update(JSON.stringify([fleet, n, control, principal, key]))
     .digest("hex")
     .slice(0, 32);
 
-/** Where the answer to a request is stored in `idempotency`. Those rows never expire: a reset may come at any time. */
+/**
+ * The key of a request's response in the `idempotency` table. These rows never expire, because a workflow reset can
+ * replay the request at any time.
+ */
 export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string): string =>
   `control:${fleet}/${n}/${control}/${requestId}`;
 
@@ -85,7 +91,8 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
       token: asked.token ?? undefined,
       via: "api",
     };
-  // A worker of the release before called its updates `api` and put the principal where only a claim can be.
+  // Workers of the previous release sent `via: "api"` without a stored request, so their principal counts only as a
+  // claim.
   const via = sent.via === "api" ? "update" : sent.via;
   const claimed = sent.claimed ?? (sent.via === "api" ? sent.principal : undefined);
   return { ...sent, via, claimed, principal: NOBODY[via], token: undefined };

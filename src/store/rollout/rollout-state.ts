@@ -1,6 +1,6 @@
 /**
- * The state of a rollout as its workflow holds it, and the one writer of state, reason and next. Each change announces
- * itself (store/rollout/announce).
+ * The view of a rollout that its workflow keeps, and the code that derives its `state`, `reason` and `next`. Every
+ * change is announced (store/rollout/announce).
  */
 import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
@@ -55,7 +55,7 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   commit: string;
   version: string | null;
   run: number;
-  /** Grows with each change. Absent in histories up to 0.3.0, like `hasDataFlow`. */
+  /** Increases with each change of the rollout's row. Absent in histories up to 0.3.0, like `hasDataFlow`. */
   rev?: number;
   hasDataFlow?: boolean;
   state: RolloutState;
@@ -66,17 +66,20 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   /** When the rows were read. */
   readAt?: string;
   counts: Partial<PhaseCounts>;
-  /** These three are absent in histories up to 0.3.0. */
+  /** `back`, `regressed` and `notRolledBack` are absent in histories up to 0.3.0. */
   back?: number;
   regressed?: number;
   notRolledBack?: number;
   total: number;
   control: ControlView;
-  /** Of a catch-up on hold: it has hosts that the hold does not block. Absent in older histories. */
+  /** For a held catch-up: whether it has hosts that the hold does not block. Absent in older histories. */
   hasUnblocked?: boolean;
 };
 
-/** Where no window is long enough a hold stops it, not the wait for one. */
+/**
+ * When the next window opens. Null if one is open, or if none is long enough, because a hold then stops the rollout
+ * instead.
+ */
 const opensMsOf = (gate: WindowGate): number | null =>
   gate.open || gate.why === "never_fits" ? null : (gate.opensMs ?? Number.MAX_SAFE_INTEGER);
 
@@ -160,8 +163,9 @@ const withoutZeros = (counts: PhaseCounts): Partial<PhaseCounts> =>
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 
 /**
- * The way to change a rollout: locks its row, runs `change`, then derives its state again and announces it. A change that
- * returns false has changed nothing, and one that returns "attempts" or "steps" only those (see `Changed`). Lock the fleet first where it is needed too.
+ * Use this to change a rollout. It locks the row, runs `change`, then recomputes and announces the state. `change` can
+ * return false if it changed nothing, or "attempts" or "steps" if it changed only those (see `Changed`). If the fleet
+ * must be locked too, lock it first.
  */
 export async function changeRollout(
   tx: Db,
@@ -173,7 +177,7 @@ export async function changeRollout(
   if (row === undefined) return;
   const changed = await change?.(row);
   if (changed === false) return;
-  // While a wave runs, its attempts do not show in the state. Its watcher notices a window that has closed.
+  // While a wave runs, its attempts do not affect the state, and its watcher notices if a window closes.
   if (changed === "steps" || (changed === "attempts" && row.state === "running"))
     return announce(tx, fleet, n, row.state, changed);
   await refreshState(tx, fleet, n, now, changed === "attempts" ? changed : "anything");
@@ -292,8 +296,8 @@ export async function setWave(
 }
 
 /**
- * Of rollout `$2`. A host that fails on a known good state, was unhealthy before, refuses a downgrade, or was sent nothing by
- * its catch-up is no reason to stop the others.
+ * SQL: an attempt's failure counts against the change of rollout `$2`. A host that fails on a known good state, was
+ * unhealthy before, refuses a downgrade, or was sent nothing by its catch-up is no reason to stop the others.
  */
 export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
   and failure_class is distinct from 'already_unhealthy'
@@ -346,7 +350,7 @@ export async function endRound(db: Db, { fleet, n }: RolloutRow, now: Date): Pro
   ]);
 }
 
-/** `countFrom`: both failure counts start at zero from then on. */
+/** `countFrom`, if set, resets the failure counts of the wave and the rollout as of that time. */
 export async function setHolds(tx: Db, row: RolloutRow, holds: Holds, countFrom?: Date): Promise<void> {
   await tx.query(
     "update rollouts set holds = $3, failures_from = coalesce($4, failures_from) where fleet = $1 and n = $2",

@@ -1,4 +1,4 @@
-/** Rollouts as pages, myrctl and workflows read them: state, waves, counts per phase, targets with their attempts. */
+/** Reads rollouts for the web UI, myrctl and workflows: state, waves, counts per phase, targets with their attempts. */
 import type { ArtifactsNote } from "../../domain/artifact/describe-availability.ts";
 import type { Share } from "../../domain/gitops/share.ts";
 import type { StartedCheck } from "../../domain/rollout/analysis/progress.ts";
@@ -56,7 +56,7 @@ export type RolloutRow = {
   state: RolloutState;
   /** When the rollout entered this state. */
   stateAt: Date;
-  /** One sentence: why this state. */
+  /** One sentence that explains the state. */
   reason: string;
   /** What happens next, or what it waits for. */
   next: { what: string; at: Date | null } | null;
@@ -64,7 +64,7 @@ export type RolloutRow = {
   ending: Ending | null;
   /** Who or what asked for that ending, and why. */
   endedBy: HoldEntry | null;
-  /** The user who chose the version. Null: it comes from Git. */
+  /** The user who chose the version. Null if the version comes from Git. */
   chosenBy: string | null;
   chosenReason: string | null;
   chosenAt: Date | null;
@@ -73,18 +73,18 @@ export type RolloutRow = {
   windowSkip: HoldEntry | null;
   /** Approvals by wave number. */
   approvals: Record<string, ApprovalEntry[]>;
-  /** It returns hosts to the last known good state. */
+  /** Whether the rollout returns hosts to the last known good state. */
   isRevert: boolean;
-  /** From the fleet's current definition in Git. */
+  /** Whether the fleet's hosts are ephemeral, according to its current definition in Git. */
   isEphemeral: boolean;
   attrition: Attrition | null;
-  /** Null: its fleet follows no other, or it has not been checked yet. */
+  /** Null if the fleet has no leader, or if promotion has not been checked yet. */
   promotion: Promotion | null;
   run: number;
   size: number;
-  /** k of the wave that it is in. */
+  /** The index `k` of the current wave. */
   wave: number | null;
-  /** Name of that wave. */
+  /** The name of the current wave. */
   waveName: string | null;
   waveCount: number;
   preparedAt: Date | null;
@@ -114,17 +114,23 @@ export type WaveRow = {
   analysis: StartedCheck[] | null;
   /** When the wave began to wait for offline hosts. */
   waitsFrom: Date | null;
-  /** When its grace period began. Before it starts, it waits for offline hosts; afterwards, for a healthy updated host. */
+  /**
+   * When the grace period began. Before the wave starts, it waits for offline hosts; after that, for a healthy updated
+   * host.
+   */
   graceSince: Date | null;
-  /** In a grace period before it starts: when its hosts are counted again. */
+  /** When the wave's hosts are counted again. Set only during the grace period before the wave starts. */
   recountAt: Date | null;
-  /** An approval is waited for since. */
+  /** When the wave began to wait for approval. */
   askedAt: Date | null;
   bakeUntil: Date | null;
   startedAt: Date | null;
   finishedAt: Date | null;
 };
-/** `counts` has every phase, of the current attempt of each target. Of the succeeded ones, `back` are rollbacks and `regressed` became unhealthy. */
+/**
+ * `counts` has the number of targets in each phase. Among the succeeded targets, `back` were rolled back and
+ * `regressed` became unhealthy.
+ */
 type Tally = RollbackCounts & { counts: PhaseCounts; regressed: number };
 export type WaveView = WaveRow & Tally;
 export type RolloutSummary = RolloutRow & Tally & { total: number };
@@ -141,7 +147,7 @@ export type AttemptView = {
   deadlineAt: Date | null;
   notBefore: Date | null;
   offeredAt: Date | null;
-  /** Start of the unbroken health that counts. */
+  /** Since when the collector has been continuously healthy, for the health wait. */
   healthFrom: Date | null;
   steps: StepReport[];
   failureClass: string | null;
@@ -170,7 +176,7 @@ export type TargetView = {
   /** The data flow check of its latest forward attempt. */
   flow?: ShownCheck | null;
   connected: boolean;
-  /** Null: its agent is gone. */
+  /** Null if the agent was deleted. */
   lastSeenAt: Date | null;
   /** Version that its collector reports. */
   version: string;
@@ -180,7 +186,7 @@ export type TargetView = {
   access?: HostAccess | null;
   isUpdaterOffline?: boolean;
   healthy: boolean;
-  /** The last one is the current one. */
+  /** Oldest first, so the last is the current attempt. */
   attempts: AttemptView[];
 };
 
@@ -224,7 +230,7 @@ export async function readWaves(db: Db, fleet: string, n: number): Promise<WaveR
   return rows.map((row) => ({ ...row, bakeMs: Number(row.bakeMs) }));
 }
 
-/** A row's place in the list; the moment in microseconds: one plan makes many rollouts in the same millisecond. */
+/** A pagination cursor. The time is in microseconds, because one plan creates many rollouts in the same millisecond. */
 export type ListPlace = { createdUs: string; fleet: string; n: number };
 type ListFilter = {
   visible?: FleetLimit;
@@ -232,11 +238,11 @@ type ListFilter = {
   states?: readonly RolloutState[] | undefined;
   kind?: "change" | "catch_up" | undefined;
   limit?: number | undefined;
-  /** The last row of the page before. */
+  /** The cursor of the last row on the previous page. */
   after?: ListPlace | undefined;
 };
 
-/** Newest first. Standing catch-ups (n = 0) are among them. */
+/** Lists rollouts newest first, including catch-ups (n = 0). */
 export async function listRollouts(
   db: Db,
   { fleet, states, kind, limit = 50, after, visible = null }: ListFilter = {},
@@ -265,7 +271,7 @@ export async function listRollouts(
   });
 }
 
-/** Everything of one rollout but its targets. */
+/** Reads a rollout with its waves and counts, but without its targets. */
 export async function getRollout(db: Db, fleet: string, n: number): Promise<RolloutDetail | undefined> {
   const row = await readRollout(db, fleet, n);
   if (row === undefined) return undefined;
@@ -321,7 +327,7 @@ export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succe
 
 /** The facts that controls are checked against. `updated` counts `IS_CHANGED`. */
 export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
-  // As a parameter, it would make PostgreSQL plan the statement for each call.
+  // Inline this flag. As a parameter, it would make PostgreSQL replan the statement on each call.
   const hasEnded = row.n > 0 && row.finishedAt !== null ? "true" : "false";
   const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert" | "isReplaced" | "failedReturns">>>(
     `select
@@ -362,7 +368,7 @@ export type TargetFilter = {
   wave?: number | undefined;
   host?: string | undefined;
   hosts?: readonly string[] | undefined;
-  /** Case does not count. */
+  /** Matched case-insensitively. */
   hostName?: string | undefined;
   limit?: number | undefined;
   afterOrd?: number | undefined;
@@ -415,7 +421,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
 
 const DATES = ["since", "progressAt", "deadlineAt", "notBefore", "offeredAt", "healthFrom", "finishedAt"] as const;
 
-/** JSON has no dates: what PostgreSQL put into the array comes back as text. */
+/** Parses the attempt's timestamps, which arrive as strings because they were aggregated as JSON. */
 function withDates(attempt: AttemptView & Record<string, unknown>): AttemptView {
   const dated: Record<string, unknown> = { ...attempt };
   for (const key of DATES) {
@@ -440,7 +446,7 @@ export type FleetRow = {
   baseline: Baseline | null;
   /** The newest rollouts of the fleets that its hosts came from. Empty once it has a rollout of its own. */
   predecessors: RolloutName[];
-  /** Stops that came with hosts or from a rollback, until its next rollout takes them. */
+  /** Stops inherited from moved hosts or from a rollback. They pass to the fleet's next rollout. */
   receivedStops: Stop[];
   /** Each former name, with the number of the last rollout before the rename. */
   formerNames: Record<string, number>;
@@ -458,7 +464,10 @@ export type Baseline = {
   /** Git has changed the fleet since, while it had no host to prove the change. */
   hasUnprovenChange?: true;
 };
-/** The change that is not planned again until someone changes their mind. `n` null: no rollout, a version choice was dropped. */
+/**
+ * A change that is not planned again until an operator acts. `n` is null if it was blocked without a rollout, because a
+ * version choice was dropped.
+ */
 export type BlockedChange = { n: number | null; wantedKey: string; because: string; at: string };
 
 export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
@@ -469,7 +478,7 @@ export async function readFleets(db: Db): Promise<FleetRow[]> {
   return (await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets order by name`)).rows;
 }
 
-/** The row of a fleet as it is, or as it would be made. */
+/** Reads a fleet's row, or returns the defaults if it has none. */
 export async function readFleet(db: Db, name: string): Promise<FleetRow> {
   const { rows } = await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = $1`, [name]);
   return rows[0] ?? { ...NEW_FLEET, name };
@@ -490,7 +499,10 @@ export const NEW_FLEET: Omit<FleetRow, "name"> = {
   formerNames: {},
 };
 
-/** The row of a fleet, made if there is none, locked for the transaction: one planner at a time for each fleet. */
+/**
+ * Creates the fleet's row if needed and locks it for the transaction, so that only one planner works on a fleet at a
+ * time.
+ */
 export async function lockFleet(tx: Db, name: string): Promise<FleetRow> {
   await tx.query("insert into fleets (name) values ($1) on conflict do nothing", [name]);
   const { rows } = await tx.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = $1 for update`, [name]);

@@ -20,9 +20,9 @@ export type Candidate = OfferedHost & {
   attempt: number;
   wave: number | null;
   wayBack: string;
-  /** The configuration of ours that it reported APPLIED last. */
+  /** The hash of the last Myriarch configuration that the collector reported as applied. */
   lastApplied: string | null;
-  /** It has reported its components, and `nop` is not among them. */
+  /** The collector has reported its components, and lacks the `nop` receiver or exporter. */
   lacksNop: boolean;
   unhealthy: string[];
   /** The start time of the last attempt that its updater has reported. */
@@ -31,7 +31,10 @@ export type Candidate = OfferedHost & {
   isFirstConfig: boolean;
 };
 
-/** Not after the updater has refused that version: the host could then never get the fix. */
+/**
+ * SQL for the last known good state that a host can step back to before it gets the change. Null once the updater has
+ * refused that step, or the host could never get the fix.
+ */
 const GOOD_VERSION = `case when t.was_changed and a.direction = 'forward' and t.to_version is not null then (
     select jsonb_build_object('version', f.version, 'config', encode(coalesce(t.back_config_hash, t.from_config_hash), 'hex'),
         'stepDown', ${stepDownOf("c")}, 'allowsDowngrade', ${allowsDowngradeOf("c")})
@@ -65,7 +68,7 @@ const candidatesOf = (from: string): string => `
       where collector_uid = t.host and kind = 'updater'
       order by (link = 'linked') desc, connected desc, last_seen_at desc limit 1) u on true`;
 
-/** Named, because a statement with `*` is not prepared. */
+/** The columns are listed, because a statement with `*` is not prepared. */
 const CANDIDATE = `x.host, x.attempt, x.wave, x."wayBack", x.intent, x."isFirstConfig", x.good, x."hostName", x."serviceName", x.os, x.arch,
   x.capabilities, x.version, x.connected, x.missing, x.config, x."configStatus", x.unhealthy, x."isMember", x.updater,
   x."updaterConnected", x."updaterFeatures", x."seenAttempt", x."lastApplied", x."lacksNop", x.target`;
@@ -75,7 +78,7 @@ type RawCandidate = Omit<Candidate, "updater" | "artifactState"> & {
   artifactState: Candidate["artifactState"];
 };
 
-/** These targets, in the given order. */
+/** Reads the targets of `hosts`, in the given order. */
 export async function readCandidates(
   db: Db,
   { fleet, n }: RolloutName,
@@ -130,7 +133,7 @@ export async function assignWave(
 
 export type Cancellation = { host: string } & Refusal;
 
-/** Ends attempts that wait. Returns how many did. */
+/** Cancels the pending attempts of these hosts, and returns how many were cancelled. */
 export async function cancelPending(
   tx: Db,
   fleet: string,
@@ -155,7 +158,10 @@ export async function postpone(tx: Db, fleet: string, n: number, hosts: readonly
   await changeAttempts(tx, { fleet, n }, hosts, { is: "postponed", untilMs: until.getTime() }, until);
 }
 
-/** Of first configurations whose version cannot be offered now: `alone` lose the version, `waiting` need it and wait for it. */
+/**
+ * Handles first configurations whose version cannot be offered now. The `alone` hosts get only the configuration. The
+ * `waiting` hosts need the version, and wait for it.
+ */
 export async function splitFirstConfigs(
   tx: Db,
   fleet: string,
@@ -176,7 +182,7 @@ export type Begin = {
 
   unhealthy: string[];
   paired?: boolean;
-  /** Hexadecimal: what a failure reverts to when the target has no `fromConfig`. */
+  /** The hexadecimal hash of the configuration that a failure reverts to, if the target has no `fromConfig`. */
   fallback?: string | null;
   version?: string;
   stepBack?: StepBack | undefined;
@@ -222,13 +228,16 @@ export async function beginAttempts(
 export type WaveCounts = {
   /** The number of current attempts in each phase. */
   phases: Partial<Record<Phase, number>>;
-  /** Waiting for a collector or an updater that is not connected. Zero while attempts are in flight, when it decides nothing. */
+  /**
+   * Pending attempts whose collector or updater is offline. It is zero while attempts are in flight, because no
+   * decision needs it then.
+   */
   offline: number;
 };
 
 /**
- * Attempts that were postponed, and need a version from an updater that is offline. Catch-up keeps asking for those, because
- * only a collector's return starts it again.
+ * Attempts that were postponed, and need a version from an updater that is offline. Catch-up is excluded and keeps
+ * polling, because only a reconnecting collector, not an updater, would restart it.
  */
 const WITHOUT_UPDATER = `select count(*) from attempts a ${ITS_TARGET}
   where $2 > 0 and a.fleet = $1 and a.n = $2 and a.finished_at is null and a.phase = 'pending' and a.not_before is not null

@@ -24,7 +24,10 @@ const LAST_SEEN = `greatest(c.last_seen_at, (select started_at from restore_chec
 const MAY_BE_HARMED = `(t.was_changed and not exists (select from attempts b
   where (b.fleet, b.n, b.host) = (t.fleet, t.n - 1, t.host) and b.failure_class = 'already_unhealthy'))`;
 
-/** The targets as waves see them. Every ephemeral host has joined at some time, so there that makes no difference. */
+/**
+ * Reads the targets for wave selection. `joined` is always false in an ephemeral fleet, where every host has joined at
+ * some time.
+ */
 export async function readMembers(
   db: Db,
   { fleet, n, isEphemeral }: RolloutName & { isEphemeral: boolean },
@@ -64,16 +67,19 @@ export async function findRefused(db: Db, row: RolloutRow): Promise<Cancellation
 
 export type Survey = { refused: Cancellation[]; traffic: Traffic };
 
-/** Reads every waiting host, which a pause must not wait for. Each host is checked again for its offer. */
+/**
+ * Reads every pending host, so prefer to call it before locking the rollout, where it cannot delay a pause. Each host
+ * is checked again for its offer.
+ */
 export const surveyHosts = async (db: Db, row: RolloutRow, now: Date): Promise<Survey> => ({
   refused: await findRefused(db, row),
   traffic: await readTraffic(db, row, now),
 });
 
 /**
- * The hosts that the wave takes. Targets that cannot be offered count for no share. They are skipped, so that a canary is a host
- * that can be updated, and cancelled with their code when the last wave starts. A wave whose selector matches only such
- * targets takes them, and so holds the rollout instead of being skipped.
+ * Chooses the wave's hosts. Targets that cannot get an offer do not count toward its size. They are skipped, so that a
+ * canary is a host that can be updated, and cancelled with their code when the last wave starts. A wave whose selector
+ * matches only such targets takes them, and so holds the rollout instead of being skipped.
  */
 export async function chooseHosts(
   db: Db,

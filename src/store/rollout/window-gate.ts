@@ -46,7 +46,7 @@ export async function readWindowGate(db: Db, row: RolloutRow, now: Date): Promis
   return !gate.open && allows(gateBlockers(gate), intentOf(row, { direction: "forward" })) ? OPEN : gate;
 }
 
-/** The freeze that stops this rollout's new offers. Null also when it has ended or goes back. */
+/** The freeze that stops this rollout's new offers. Null if there is none, or if the rollout has ended or is ending. */
 export async function readRolloutFreeze(db: Db, row: RolloutRow, now: Date): Promise<Frozen | null> {
   if (isFinalState(row.state) || row.ending !== null) return null;
   const gate = await readWindowGate(db, row, now);
@@ -81,7 +81,10 @@ async function hasWaiting(tx: Db, { fleet, n }: RolloutRow): Promise<boolean> {
   return rows[0]?.waits === true;
 }
 
-/** Lifting that hold discards the measurements, so that the initial estimate applies again. */
+/**
+ * Discards the measured durations when the hold from `holdWhenNothingFits` is lifted, so that the initial estimate
+ * applies again.
+ */
 export async function measureAnew(tx: Db, { fleet, n, holds }: RolloutRow, now: Date): Promise<void> {
   if (holds.operator?.cause !== "window") return;
   await tx.query("update rollouts set measured_from = $3 where fleet = $1 and n = $2", [fleet, n, now]);

@@ -2,7 +2,7 @@
 import type { Subject } from "../../domain/trace.ts";
 import type { Db } from "../database.ts";
 
-/** A release counts for its newest rollout. Undefined when there is no such rollout. */
+/** For a release, returns the commit of its newest rollout. Undefined when there is no such rollout. */
 export async function commitOf(db: Db, subject: Subject): Promise<string | undefined> {
   if ("commit" in subject) return subject.commit;
   const [where, values] =

@@ -12,7 +12,7 @@ type Row = Omit<HostAttempt, "sinceMs" | "offeredMs" | "finishedMs"> & {
 };
 const MAX_ATTEMPTS = 200;
 
-/** Newest first, at most 200. Open ones first: they are what it waits for now. */
+/** Returns at most 200 attempts: open ones first, then the newest. */
 export async function readHostAttempts(db: Db, host: string): Promise<HostAttempt[]> {
   const { rows } = await db.query<Row>(
     `select r.fleet, r.n, r.kind, r.commit, r.state, a.attempt, a.direction, a.wave, a.phase, t.from_version as "fromVersion",
@@ -31,7 +31,10 @@ export async function readHostAttempts(db: Db, host: string): Promise<HostAttemp
   }));
 }
 
-/** One namesake is enough to contest a name; agents without a host name are all namesakes. */
+/**
+ * Bounds the result, since all agents without a host name match each other. One duplicate is enough to detect a name
+ * conflict.
+ */
 const MAX_NAMESAKES = 100;
 
 /** The collector first, then others that claim its host name, as assignment sees them. */

@@ -16,11 +16,11 @@ export type DatabaseMetric = {
   labels: readonly string[];
   /** Label values that are reported even when their count is zero. */
   always?: readonly string[];
-  /** SQL of rows: the values of the labels as an array of texts, and a number. */
+  /** A query that returns two columns: the label values as a text array, and the metric's value. */
   rows: string;
 };
 
-/** Agents are counted once, for all metrics of them. An ephemeral host that has left must raise no alert. */
+/** A CTE that counts agents once for all agent metrics. An ephemeral host that has left must raise no alert. */
 const HOSTS = `
   hosts as materialized (select ${agentKind("a")} as kind, coalesce(w.fleet, '') as fleet, a.connected, a.healthy, count(*) as agents,
       count(*) filter (where cardinality(a.drift) > 0) as drift, count(*) filter (where w.render_error is not null) as unrendered,
@@ -229,7 +229,7 @@ const STATEMENT = `with ${HOSTS} ${DATABASE_METRICS.map(
   ({ name, rows }) => `select '${name}' as name, x.labels::text[], x.value::float8 from (${rows}) as x (labels, value)`,
 ).join(" union all ")}`;
 
-/** Rows of metrics; the values of the labels in the order of `labels`. */
+/** One sample. `labels` has the label values, in the order of the metric's `labels`. */
 export type MetricRow = { name: string; labels: string[]; value: number };
 
 export const readDatabaseMetrics = async (db: Db): Promise<MetricRow[]> => (await db.query<MetricRow>(STATEMENT)).rows;

@@ -1,4 +1,4 @@
-/** Connected hosts whose version offer was put off, and whose updater is offline. */
+/** Connected hosts whose version offer was postponed, and whose updater is offline. */
 import type { Db } from "../database.ts";
 import { ITS_TARGET } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";

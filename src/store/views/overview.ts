@@ -10,7 +10,7 @@ const MOST = 1_000;
 
 type Rollouts = NeedFacts["rollouts"];
 
-/** Paused, or waiting for an approval; standing catch-ups too. A promotion that ends automatically needs no action. */
+/** Rollouts and catch-ups that are paused or need approval. Omits waits for promotion that end automatically. */
 export async function waitingRollouts(db: Db, visible: FleetLimit = null): Promise<Rollouts> {
   const { rows } = await db.query<Rollouts[number]>(
     `select r.fleet, r.n, r.state, r.reason, case when r.state = 'waiting_approval' then coalesce(w.asked_at, r.state_at)

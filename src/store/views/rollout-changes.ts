@@ -4,10 +4,13 @@ import type { Db } from "../database.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export type VersionChange = { from: string | null; to: string; hosts: number; isVerified: boolean };
-/** `hosts` also counts those of the items beyond the limit. */
+/** `hosts` is the total, including the hosts of items beyond the limit. */
 type Counted<T> = { hosts: number; items: T[] };
 
-/** Most frequent first. A host that may not downgrade is a target only to show why it is left out. */
+/**
+ * Returns the most frequent changes first. Ignores hosts that may not downgrade, which are targets only to show why
+ * they were skipped.
+ */
 export async function readVersionChanges(
   db: Db,
   { fleet, n, distribution }: RolloutName & { distribution: string | null },

@@ -13,21 +13,24 @@ export const IS_FAILURE = `(a.phase in ('failed', 'rolled_back') or a.regressed_
 
 export type WaveFacts = {
   wave: number | null;
-  /** Pending, and its host is not connected. */
+  /** Pending targets whose host is not connected. */
   offline: number;
   /** Targets that currently count as failed. */
   failures: number;
   /** The failures since the last resume, which count toward the threshold. */
   counted: number;
-  /** In play and in a wave; in none yet; in none yet and joined after the plan. */
+  /**
+   * Targets that are not cancelled. `taken`: planned and in a wave. `free`: planned and in no wave yet. `freeJoined`:
+   * joined after planning and in no wave yet.
+   */
   taken: number;
   free: number;
   freeJoined: number;
   /** Updated targets that the server cannot roll back. */
   noWayBack: number;
-  /** When the last one in flight ends at the latest; null: none is, or it has no deadline. */
+  /** The latest deadline among the attempts in flight. Null if there are none, or none has a deadline. */
   inFlightUntil: Date | null;
-  /** When the backoff of the last one that `retry` would try again is over; null: none has any. */
+  /** When the last backoff ends among the targets that `retry` would try again. Null if none is backing off. */
   retryFrom: Date | null;
 };
 
@@ -61,7 +64,10 @@ const WAVE_FACTS = `
     from counted c left join ended e using (k) left join in_flight f using (k)
       left join offline o using (k)`;
 
-/** Reads the kept counts and the few rows that they do not explain. `failuresFrom`: where the counts of the threshold begin. */
+/**
+ * Reads the counts that triggers maintain, plus the few attempts that need more detail. Only failures after
+ * `failuresFrom` count toward the threshold.
+ */
 export async function readWaveFacts(
   pool: Pool,
   { fleet, n, failuresFrom, ending }: Of,

@@ -28,7 +28,7 @@ export async function readFailures(db: Db, fleet: string, n: number): Promise<Fa
 
 export type Failed = { host: string; failureClass: string | null; code: string | null; error: string };
 
-/** One by one: to find the hosts of a group. */
+/** Lists each failed target, so that the caller can find the hosts of one failure group. */
 export async function readFailed(db: Db, fleet: string, n: number): Promise<Failed[]> {
   const { rows } = await db.query<Failed>(
     `select t.host, a.failure_class as "failureClass", a.code, left(${SAID}, 1000) as error ${FAILED} order by t.ord`,

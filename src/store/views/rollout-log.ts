@@ -7,7 +7,7 @@ import type { Db } from "../database.ts";
 
 type LogRow = {
   at: Date;
-  /** Unique among the rows of one moment, and sorted with them. */
+  /** A unique tiebreaker for rows with the same timestamp. */
   key: string;
   kind: LogKind;
   data: Record<string, unknown>;
@@ -33,14 +33,14 @@ const HOSTS = `select h.at, h.key, 'host', h.data from (
       from attempts a join targets t using (fleet, n, host)
      where 'host' = any($3) and a.fleet = $1 and a.n = $2 and a.offered_at is not null) h`;
 
-/** The newest first, those before `before` only. */
+/** Returns entries newest first. `before` is an exclusive cursor. */
 export async function readRolloutLog(
   db: Db,
   fleet: string,
   n: number,
   asked: { kinds: readonly LogKind[]; before?: { at: string; key: string } | undefined; limit: number },
 ): Promise<(LogRow & { mark: string })[]> {
-  // microseconds: JavaScript's dates have none, and two rows of one millisecond must not be taken for one
+  // The cursor uses microseconds, which a Date lacks, to keep rows of the same millisecond apart.
   const { rows } = await db.query<LogRow & { mark: string }>(
     `select x.at, x.key, x.kind, x.data, (extract(epoch from x.at) * 1000000)::bigint::text as mark
        from (${NOTED} union all ${CONTROLS} union all ${HOSTS}) x

@@ -17,7 +17,7 @@ export async function readFromVersions(
   return rows;
 }
 
-/** Null: the commit is not kept any more. */
+/** Returns null if the commit's snapshot was pruned. */
 export async function readOrigin(db: Db, commit: string): Promise<{ author: string; subject: string } | null> {
   const { rows } = await db.query<{ author: string; subject: string }>(
     "select author, subject from snapshots where commit = $1",

@@ -3,7 +3,7 @@ import type { ShortRow } from "../../domain/explain/short-rows.ts";
 import type { Db } from "../database.ts";
 import { IS_FAILURE } from "./rollout-facts.ts";
 
-/** The step that a host is in, or failed in. Most rows have none, so the list is only read where it says something. */
+/** The step that a host is in, or failed in. The `steps` column is read only for failed attempts. */
 const STEP = `case when a.finished_at is null and a.phase not in ('pending', 'offered', 'applying', 'health_wait') then a.phase
   when a.phase in ('failed', 'rolled_back') then jsonb_path_query_first(a.steps, '$[*] ? (@.status == "failed").step') #>> '{}' end`;
 

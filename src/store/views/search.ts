@@ -35,7 +35,7 @@ export const findHosts: Search = async (db, text, limit, visible) => {
   return [...starts.rows, ...holds.rows];
 };
 
-/** `edge`, `edge/9`, `edge #9`, `#9`. */
+/** Accepts `edge`, `edge/9`, `edge #9` or `#9`. */
 export const findRollouts: Search = async (db, text, limit, visible) => {
   const [, fleet = "", n] = /^([a-z0-9-]*)\s*(?:[/#]\s*(\d{1,9}))?$/i.exec(text) ?? [];
   if (fleet === "" && n === undefined) return [];
@@ -61,7 +61,7 @@ export const findCommits: Search = async (db, text, limit) => {
   return rows;
 };
 
-/** `0.162`, `otelcol-contrib 0.162.0`, `otelcol-contrib/0.162.0`. */
+/** Accepts `0.162`, `otelcol-contrib 0.162.0` or `otelcol-contrib/0.162.0`. */
 export const findReleases: Search = async (db, text, limit) => {
   const low = escaped(text.toLowerCase().replace(/\bv(?=\d)/, "")).replaceAll(/[\s/]+/g, "/");
   const { rows } = await db.query<Found>(
@@ -89,7 +89,7 @@ export const findDepots: Search = async (db, text, limit) => {
   return rows;
 };
 
-/** Fleets that planned once, or have hosts; those that only Git knows are the caller's. */
+/** Fleets that were ever planned or have hosts. The caller must add those that exist only in Git. */
 export async function knownFleets(db: Db): Promise<string[]> {
   const { rows } = await db.query<{ name: string }>(
     "select name from fleets union select distinct fleet from wanted where fleet is not null order by 1",

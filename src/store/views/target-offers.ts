@@ -2,12 +2,12 @@
 import type { Db } from "../database.ts";
 
 export type TargetOffer = {
-  /** Null: a withdrawal, which belongs to no attempt. */
+  /** Null for a withdrawal, which belongs to no attempt. */
   attempt: number | null;
   kind: "package" | "config" | "withdraw";
   direction: "forward" | "back" | "take_back" | "withdraw";
   version: string | null;
-  /** Hexadecimal. */
+  /** The configuration's hash in hexadecimal. */
   config: string | null;
   openedAt: Date;
   sentAt: Date | null;
@@ -15,7 +15,7 @@ export type TargetOffer = {
   closeReason: string | null;
 };
 
-/** Oldest first. */
+/** Returns the offers oldest first. */
 export async function readTargetOffers(db: Db, fleet: string, n: number, host: string): Promise<TargetOffer[]> {
   const { rows } = await db.query<TargetOffer>(
     `select o.attempt, o.kind, o.direction, o.version, encode(o.config_hash, 'hex') as config, o.opened_at as "openedAt",
