@@ -3,7 +3,8 @@ import type { Pool } from "../database.ts";
 
 type Entry = {
   key: string;
-  /** A result that was cached with another version is recomputed. */ version: string;
+  /** A result that was cached with another version is recomputed. */
+  version: string;
   keep: number;
 };
 
