@@ -73,7 +73,7 @@ async function commit(fleet: string, hosts: readonly string[], route: string, po
   await api.syncGit();
 }
 
-/** A pod that gets 80 log records a second until the test ends. */
+/** Starts a pod that gets 80 log records a second until the test ends. */
 async function startPod(name: string, options: Partial<PodOptions> = {}): Promise<Pod> {
   const [port, variables] = [await lowPort(), join(dataDir, `${name}.env`)];
   await writeFile(variables, `NAME=${name}\nPORT=${port}\n`);
@@ -123,7 +123,7 @@ async function post(path: string, body: object): Promise<void> {
   expect(response.ok, await response.text()).toBe(true);
 }
 
-/** Makes what the server knows about these offline hosts an hour older. */
+/** Waits until these hosts are offline, then backdates their last contact and data flow by an hour. */
 async function beAwayForAnHour(fleet: string, hosts: readonly string[]): Promise<void> {
   await until("the hosts are offline", fleet, async () =>
     (await api.agents()).every(({ hostName, connected }) => !connected || !hosts.includes(hostName)),
@@ -150,7 +150,7 @@ describe.skipIf(skipPeers() !== undefined)("a catch-up with real collectors", ()
     if (dataDir !== undefined) await rm(dataDir, { recursive: true, force: true });
   });
 
-  it("reverts the first returning host that delivers nothing with the missed change, and stops the hosts behind it", async () => {
+  it("reverts the first returning host that delivers nothing with the missed change, and updates no further host", async () => {
     const [fleet, late] = ["returning", ["late-1", "late-2", "late-3"]];
     const hosts = ["online", ...late];
     const policy = { maxConcurrent: 1, offline: { after: "1s" }, dataFlow: { window: "6s" } };

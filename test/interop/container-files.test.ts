@@ -53,7 +53,7 @@ describe.skipIf(skipPeers() !== undefined)("the container's supervisor.yaml", ()
       const placed = async (name: string) =>
         replaceEach(await readFile(new URL(`../../deploy/container/${name}`, import.meta.url), "utf8"), places);
       await writeFile(join(folder, "base.yaml"), await placed("base.yaml"));
-      // Other tests may hold the port of the collector's own metrics.
+      // Turn off the collector's own metrics, because other tests may be using their port.
       const mounted = editYaml(await placed("supervisor.yaml"), (config) =>
         config.setIn(["agent", "args"], ["--set=service.telemetry.metrics.level=none"]),
       );

@@ -51,7 +51,7 @@ const SPANS = JSON.stringify({
     },
   ],
 });
-/** As the guide advises for gateways. */
+/** The data flow settings that the guide recommends for a pool of gateways. */
 const POOL = { maxRateDrop: "100%", maxWait: "10s", onNoEvidence: "continue" };
 const RETIRED = { expected: [{ exporter: "otlp_http/vendor", drop: "100%" }] };
 
@@ -61,7 +61,7 @@ type Change = {
   processors?: string[];
   hasVendor?: boolean;
   isDoubled?: boolean;
-  /** Null: no gate. */
+  /** Null turns the data flow gate off. */
   dataFlow?: object | null;
   waves?: object[];
 };
@@ -127,7 +127,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     const [folder, otlpPort] = [join(path, name), await take("otlp")];
     await mkdir(folder);
     const snippet = enrollmentSnippet({ publicUrl: stage.server.url, transport: "websocket" });
-    // The current supervisor refuses this setting, which `myriarch-updater setup` removes for it.
+    // The current supervisor rejects this setting. On a real host, `myriarch-updater setup` removes it.
     const files = snippet.files.map((it) => ({
       ...it,
       content: it.content.replace(/^ *reports_remote_config: true\n/m, ""),
@@ -158,7 +158,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     load.push(setInterval(() => void send(otlpPort), 250));
   }
 
-  /** A collector that restarts refuses the connection. */
+  /** Sends one batch of logs. Errors are ignored, because a restarting collector refuses connections. */
   const send = (port: number): Promise<unknown> =>
     fetch(`http://127.0.0.1:${port}/v1/logs`, {
       method: "POST",
@@ -236,7 +236,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       });
     });
 
-  /** The backend gets new data from all hosts, and the server has heard that too. */
+  /** Waits until the backend gets new data from all hosts, and the server's data flow reports show it. */
   async function areDelivering(): Promise<void> {
     const before = new Map(delivered);
     const isNew = (host: string): boolean => (delivered.get(host) ?? 0) > (before.get(host) ?? 0);
@@ -261,7 +261,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     return (await eventually("the rollout starts", find, WAIT_MS, { explain })).n;
   }
 
-  /** Waits for the hold or the state. */
+  /** Waits until the rollout has the hold or the state named by `wanted`. */
   const until = (n: number, wanted: "threshold" | "data_flow" | "succeeded" | "rolled_back") =>
     eventually(
       `rollout ${n} has ${wanted}`,
@@ -279,7 +279,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
   const resume = (n: number) => api.control("demo", n, "resume", { reason: "as intended" });
 
   it(
-    "starts at the gateway with traffic, keeps the last that delivers, and reverts an idle one that gets the sender",
+    "picks the busy gateway as canary, holds before the last host that delivers, and reverts an idle host that fails once it gets traffic",
     async () => {
       const n = await start({ tracesPort: closedPort, dataFlow: POOL, waves: [{ name: "canary", upTo: 1 }] });
       const { waves } = await until(n, "data_flow");

@@ -14,7 +14,7 @@ import { eventually } from "../support/eventually.ts";
 import { openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
 import { openInteropStage } from "../support/worlds/interop-stage.ts";
 
-/** The canary is updated first, so it returns last. */
+/** The canary is updated first, so it is rolled back last. */
 const HOSTS = ["canary", "blocked"] as const;
 type Name = (typeof HOSTS)[number];
 type Release = "old" | "bad";

@@ -114,7 +114,7 @@ describe.skipIf(skipPeers() !== undefined)("a forecast on real hosts", () => {
     const [folder, otlpPort] = [join(path, name), await take("otlp")];
     await mkdir(folder);
     const snippet = enrollmentSnippet({ publicUrl: stage.server.url, transport: "websocket" });
-    // The current supervisor refuses this setting, which `myriarch-updater setup` removes for it.
+    // The current supervisor rejects this setting. On a real host, `myriarch-updater setup` removes it.
     const files = snippet.files.map((it) => ({
       ...it,
       content: it.content.replace(/^ *reports_remote_config: true\n/m, ""),
@@ -140,7 +140,7 @@ describe.skipIf(skipPeers() !== undefined)("a forecast on real hosts", () => {
     load.push(setInterval(() => void send(otlpPort), SEND_EVERY_MS));
   }
 
-  /** A collector that restarts refuses the connection. */
+  /** Sends one batch of logs. Errors are ignored, because a restarting collector refuses connections. */
   const send = (port: number): Promise<unknown> =>
     fetch(`http://127.0.0.1:${port}/v1/logs`, {
       method: "POST",
@@ -225,7 +225,7 @@ describe.skipIf(skipPeers() !== undefined)("a forecast on real hosts", () => {
     return { forecast, rollout, targets: await api.targets("demo", n) };
   }
 
-  /** The change in what the backend gets from this host, over 50 batches that are sent from now on. */
+  /** The relative difference between delivered and sent records over this host's next 50 batches (-1: all dropped). */
   async function measureBackend(host: string): Promise<number> {
     const from = batches;
     const counts = () => [...(delivered.get(host) ?? [])].flatMap(([at, count]) => (Number(at) > from ? count : []));
@@ -255,7 +255,8 @@ describe.skipIf(skipPeers() !== undefined)("a forecast on real hosts", () => {
   it(
     "a second filter that drops more than its forecast stops at the canary",
     async () => {
-      // With less history behind the first filter, the gate is unsure of its share, and holds without reverting.
+      // Collect history with the first filter. With less, the baseline is uncertain and the gate holds instead of
+      // reverting.
       const enough = batches + (HOSTS.length * HISTORY_MS) / SEND_EVERY_MS;
       await eventually("the hosts have a baseline", () => batches >= enough, 2 * HISTORY_MS);
       const before = await measureBackend(OTHER);

@@ -145,7 +145,7 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     expect(codes(found?.notes)).toContain("sample");
   });
 
-  test("gives a stored sample's shares and services, and declares them once", async () => {
+  test("reports a stored sample's shares and services, and --write keeps a single declaration in the policy", async () => {
     await site.repository.write({ "samples/data/demo.jsonl": logSample(1_000) });
     const found = await planned(DROP_DEBUG);
     expect(found?.streams).toMatchObject([{ exporter: "otlp_http/main", signal: "logs", items: -0.4, records: 1_000 }]);

@@ -64,7 +64,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     if (dataDir !== undefined) await rm(dataDir, { recursive: true, force: true });
   });
 
-  /** The release as upstream publishes one, signed by the stage's authority. */
+  /** Publishes the new release on the mirror in upstream's layout, signed by the test authority. */
   async function publishCollector(): Promise<void> {
     const { path } = stage.services.folder;
     const [os, arch] = runningPlatform().split("_") as [string, string];
@@ -107,7 +107,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     });
   const effective = (): Promise<string> => readFile(join(host.folder, "supervisor", "effective.yaml"), "utf8");
 
-  it("brings version and configuration to the host: the collector itself says so", async () => {
+  it("brings its version and configuration to the host, as the collector itself confirms", async () => {
     await push(`The fleet runs ${NEW}`, async (work) => {
       await exportTo(work, "debug");
       const fleet = join(work, "fleets", "demo.yaml");
@@ -147,7 +147,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     await collector((it) => it.healthy && it.version === NEW);
   });
 
-  it("whose configuration the collector refuses stops its rollout, and the host gets back what it had", async () => {
+  it("whose configuration the collector refuses stops its rollout, and the host's previous configuration is restored", async () => {
     await push("A level of detail that does not exist", (work) => exportTo(work, "debug", { verbosity: "loud" }));
     await rolloutIs(3, "failed");
     expect((await api.rollout("demo", 3)).holds).toHaveProperty("threshold");

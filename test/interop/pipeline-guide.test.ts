@@ -1,4 +1,4 @@
-/** The commands that download real collectors, and the place of the tests in a repository. */
+/** Tests the commands that download real collectors, and that older releases ignore the `samples/tests` folder. */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -67,7 +67,7 @@ describe.skipIf(skipPeers() !== undefined)("with a signed mirror", { timeout: BU
   });
 });
 
-// A release's `validate` is the code with which its server reads a commit. This needs the Git history.
+// Each release's `myrctl validate` runs the same code as its server. The test extracts it from the Git history.
 test.each([
   ["0.1.0", "83957e3"],
   ["0.2.0", "199e3118"],

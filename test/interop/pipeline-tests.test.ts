@@ -28,7 +28,7 @@ async function run(folder: string, ...flags: string[]) {
   return { code, tests, problems, changes, statuses: tests.map((it) => it.status), message: problems[0]?.message };
 }
 
-/** A script that runs `body` instead of the collector, which is `$real`. */
+/** Writes a script that runs `body` instead of the collector. In `body`, `$real` is the real collector's path. */
 async function wrapper(folder: string, body: string): Promise<string> {
   const script = `#!/bin/bash\nreal='${collector}'\n[ "$1" = --version ] && exec "$real" "$@"\n${body}\n`;
   await writeFile(join(folder, "wrapper.sh"), script, { mode: 0o755 });
@@ -47,7 +47,7 @@ describe.skipIf(skipPeers() !== undefined)("myrctl test", { timeout: 180_000 }, 
   }, BUILD_MS);
   afterAll(() => rm(parent, { recursive: true, force: true }));
 
-  test("passes a correct configuration, and gets the data out of every buffer", async () => {
+  test("passes a correct configuration, and flushes the data from every buffer", async () => {
     expect(await run(await copyShop(parent))).toMatchObject({ code: 0, problems: [], tests: { length: 6 } });
   });
 
@@ -62,7 +62,7 @@ describe.skipIf(skipPeers() !== undefined)("myrctl test", { timeout: 180_000 }, 
     expect(result.changes).toContain(change);
   });
 
-  test("does not take buffered data for dropped data", async () => {
+  test("does not mistake buffered data for dropped data", async () => {
     const delta: Edit = ["exemplars: { enabled: true }", "aggregation_temporality: AGGREGATION_TEMPORALITY_DELTA"];
     const tests = [NO_LOGS, { input: SPAN, expect: { otlphttp: { spans: [], metrics: [] } } }];
     const { problems } = await run(await copyShop(parent, [delta], tests));
@@ -75,7 +75,7 @@ describe.skipIf(skipPeers() !== undefined)("myrctl test", { timeout: 180_000 }, 
     expect(await run(await copyShop(parent, [], tests))).toMatchObject({ code: 1, statuses: ["failed"] });
   });
 
-  test("warns of an excluded record only if no line becomes it", async () => {
+  test("warns about an excluded record only if no input line is parsed into it", async () => {
     const drop: Edit = [
       "          - { type: move,",
       `          - { type: filter, expr: 'attributes.level == "WARN"' }\n          - { type: move,`,
@@ -240,7 +240,7 @@ describe.skipIf(skipPeers() !== undefined)("myrctl test", { timeout: 180_000 }, 
     expect(await run(await copyShop(parent, [], tests), "--collector", old)).toMatchObject({ code: 0, problems: [] });
   });
 
-  test("keeps a test's text as text in reports, and masks the configuration's secrets", async () => {
+  test("escapes a test's text in reports, and masks the configuration's secrets", async () => {
     const secret: Edit[] = [
       [":-eu", ":-k3Jd8sLq0ZpX"],
       ['"${env:BACKEND}"', '"${env:BACKEND}", headers: {api-key: k3Jd8sLq0ZpX}'],

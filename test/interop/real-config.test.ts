@@ -1,4 +1,6 @@
-/** What the server makes of a real collector's configuration, components and health; commands to a real supervisor. */
+/**
+ * How the server interprets a real collector's configuration, components and health, and commands a real supervisor.
+ */
 import { createHash } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -122,8 +124,8 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
     return hash;
   }
 
-  it("components of its build are known, so that a configuration it cannot run is seen before it is sent", async () => {
-    // The server asks for them after it has stored the agent.
+  it("report the build's components, so that an incompatible configuration is detected before it is sent", async () => {
+    // The server requests the components only after it has stored the agent.
     const rows = await eventually("the build's components", async () => {
       const stored = await server.pool.query<{ names: string[] }>("select names from component_sets");
       return stored.rows.length > 0 && stored.rows;
@@ -149,7 +151,7 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
     expect(text).toContain("user:${env:PATH}@");
   });
 
-  it("is restarted by a command, alone, and is healthy again", async () => {
+  it("restart the collector on a restart command, and report it healthy again", async () => {
     const before = await startTime();
     expect(await call("/restart", "POST")).toMatchObject({ status: 200 });
     await eventually("another start", async () => (await startTime()) !== before, START_MS);
@@ -169,7 +171,7 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
     await until("applied as before", ({ remoteConfig, health }) => remoteConfig.state === "applied" && health.ok);
   });
 
-  it("reveals a rollback that the database has lost, but no sign follows a plain outage", async () => {
+  it("give the server a sign that its database was restored, but none after a plain outage", async () => {
     const signsAfter = async (statement: string) => {
       const outage = "update restore_check set alive_at = now() - interval '5 min'";
       await server.restart(() => server.pool.query(`${statement}; ${outage}`));

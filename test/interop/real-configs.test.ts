@@ -52,7 +52,7 @@ const keysOf = (data: unknown, path: Path = []): Path[] =>
   isMap(data) ? Object.entries(data).flatMap(([key, value]) => [[...path, key], ...keysOf(value, [...path, key])]) : [];
 
 describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000 }, () => {
-  it("each imports, renders equal and keeps its comments", () => {
+  it("each imports, renders equal to its original and keeps its comments", () => {
     expect(sources.length).toBeGreaterThanOrEqual(146);
     const found = sources.flatMap((source) => {
       const plan = planImport([source], { keepSecrets: true, base: undefined, priority: 100 });
@@ -61,7 +61,7 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
     expect(found).toEqual([]);
   });
 
-  it("those of one family share a base, and still render equal", () => {
+  it("related configurations share a base blueprint, and still render equal to their originals", () => {
     const families = ["aws-observability-ecs-ecs", "aws-observability-prometheus", "signalfx-otel-logs", "grafana-k8s"];
     for (const family of families) {
       const members = sources.filter(({ label }) => label.startsWith(family));

@@ -1,6 +1,6 @@
 /**
- * Container mode with upstream's supervisor and a collector written in Go: the updater is the first process of a pid
- * namespace, a folder its volume, another the image; versions are offered by the API process of `myriarchd`.
+ * Container mode with upstream's supervisor and a collector written in Go: the updater is the first process of a PID
+ * namespace, and two folders stand in for the volume and the image. The API process of `myriarchd` offers the versions.
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -51,7 +51,7 @@ describe.skipIf(skipPeers() !== undefined || flags === undefined)("a container w
     expect(await host.processes()).toEqual([]);
     await host.agent("collector", "gone", ({ connected }) => !connected);
 
-    await host.startContainer(OLD, flags ?? []); // older than what the volume has
+    await host.startContainer(OLD, flags ?? []); // The image's version is older than the volume's.
     expect(await host.runs(NEW)).toMatchObject({ uid });
     expect(await host.version()).toBe(NEW);
     await host.pair();
@@ -87,7 +87,7 @@ describe.skipIf(skipPeers() !== undefined || flags === undefined)("a container w
     await host.stopContainer();
     await host.agent("collector", "gone", ({ connected }) => !connected);
 
-    await start(join(host.folder, "run-2")); // a replaced pod has an empty one
+    await start(join(host.folder, "run-2")); // A replaced pod starts with an empty run folder.
     await host.runs(NEW);
     expect((await host.pair()).collector.executable).toContain("/run-2/");
   });

@@ -1,4 +1,4 @@
-/** A real collector must accept the file that the import makes of its own report. */
+/** A real collector must accept the configuration that is imported from its own reported effective configuration. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
@@ -14,7 +14,7 @@ import { buildCollector, buildPipelineCollector } from "../support/processes/go-
 type Config = Record<string, unknown>;
 const inline = (config: object): string => `--config=yaml:${JSON.stringify(config)}`;
 
-/** What the import makes of the report of a collector with these components in one pipeline. */
+/** Runs a collector with these components in one pipeline, and imports the effective configuration that it reports. */
 async function importOf(binary: string, components: Record<string, object>): Promise<Config> {
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
   await once(server, "listening");
@@ -40,14 +40,14 @@ async function importOf(binary: string, components: Record<string, object>): Pro
 
 const validate = (binary: string, config: Config) => promisify(execFile)(binary, ["validate", inline(config)]);
 
-test("the debug exporter of 0.149.0", async () => {
+test("collector 0.149.0 accepts the debug exporter imported from its report", async () => {
   const binary = await buildCollector({ generation: "old", version: "0.149.0" });
   const config = await importOf(binary, {});
   expect(config).toMatchObject({ exporters: { debug: { use_internal_logger: true } } });
   await validate(binary, config);
 });
 
-test("filter and transform keep their rules", async () => {
+test("imported filter and transform processors keep their rules", async () => {
   const binary = await buildPipelineCollector("0.164.1");
   const [condition, statement] = ["severity_number < 9", 'set(log.attributes["a"], "")'];
   const processors = { filter: { logs: { log_record: [condition] } }, transform: { log_statements: [statement] } };
@@ -60,7 +60,7 @@ test("filter and transform keep their rules", async () => {
   await validate(binary, config);
 });
 
-test("log operators are recognized as unusable", async () => {
+test("log operators imported from a collector's report are recognized as unusable", async () => {
   const binary = await buildPipelineCollector("0.164.1");
   const operators = [{ type: "move", from: "attributes.msg", to: "body" }];
   const config = await importOf(binary, { receivers: { file_log: { include: ["/nonexistent/*.log"], operators } } });

@@ -1,4 +1,4 @@
-/** From a real collector's log and histograms to the server's rows: each exporter's own error and its bytes. */
+/** Each exporter's error and sent bytes get from a real collector's log and histograms into the server's database. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -40,7 +40,7 @@ function configOf({ name, generation }: Case, receiver: string, address: string)
   const exporters = {
     "otlp_http/ok": { endpoint: `${endpoint}/ok`, compression: "none" },
     "otlp_http/refused": { endpoint, headers: { "x-tenant": "${env:TENANT}" } },
-    // It logs one retry, so later reports can have the error only from the updater's memory.
+    // This exporter logs its error only once, so later reports have it only if the updater remembers it.
     [generation === "old" ? "otlp_http/tls" : "otlp_grpc/tls"]: {
       endpoint: `https://${address}`,
       retry_on_failure: { initial_interval: "1h", max_interval: "1h", max_elapsed_time: 0 },

@@ -1,6 +1,6 @@
 /**
  * Updates that go wrong on a host with upstream's supervisor, a collector written in Go and a real `myriarch-updater`,
- * offered by the API process of `myriarchd`: releases that do not fit, releases that turn unhealthy, an updater that is
+ * offered by the API process of `myriarchd`: incompatible releases, releases that turn unhealthy, an updater that is
  * killed, a supervisor that cannot start again.
  */
 import { spawn } from "node:child_process";
@@ -63,7 +63,7 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
       await host.configure(host.config());
     });
 
-    it("that is incompatible is refused before the stop with the cause; a compatible one is then installed", async () => {
+    it("that is incompatible is refused with the cause before the supervisor stops; a compatible one is then installed", async () => {
       const before = await host.pair();
       const refusals = [
         [WITHOUT_BATCH, /^preflight: the new collector lacks processors\/batch: use a build that includes them/],
@@ -95,12 +95,12 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
 
   describe("an updater that is killed", () => {
     it.each([
-      ["once the journal says so", "after rename <state>/journal.json#1", NEW, OLD],
+      ["once the journal is written", "after rename <state>/journal.json#1", NEW, OLD],
       ["once the supervisor is stopped", "after stop#1", NEW, OLD],
       ["once the new version is active", "after rename <install>/current#1", NEW, NEW],
       ["once the supervisor was started", "after start#2", NEW, NEW],
-      ["on the way back", "after rename <install>/current#2", ENDS_EARLY, OLD],
-    ])("%s leaves a host that the next start brings to one version, healthy", async (_, at, version, expected) => {
+      ["during a rollback", "after rename <install>/current#2", ENDS_EARLY, OLD],
+    ])("%s recovers at its next start, with a healthy collector on one version", async (_, at, version, expected) => {
       host = await newHost();
       await host.start({ MYRIARCH_FAULT: `kill:${at}` });
       await host.runs(OLD);
@@ -143,14 +143,14 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
     expect(readFileSync(host.updater.logFile, "utf8")).toContain(aside[0]);
   });
 
-  it("an unknown process on the collector's metrics port is reported before the stop", async ({ skip }) => {
+  it("an unknown process on the collector's metrics port fails the preflight check", async ({ skip }) => {
     if (!(await isFree(METRICS_PORT))) skip(`port ${METRICS_PORT} of this machine is taken`);
     host = await newHost([]);
     await host.start();
     await host.runs(OLD);
     await host.configure(host.config({ metrics: { level: "none" } }));
     const before = await host.pair();
-    // a process of its own, since one that is older than the supervisor did not keep it from starting
+    // Listen in a new process. The check ignores processes that are older than the supervisor, as this test's is.
     const code = `require("net").createServer().listen(${METRICS_PORT}, "127.0.0.1", () => console.log("up"))`;
     const stranger = spawn(process.execPath, ["-e", code], { stdio: ["ignore", "pipe", "inherit"] });
     try {

@@ -24,7 +24,7 @@ describe.skipIf(skipPeers() !== undefined)("real supervisors", () => {
 
   beforeAll(async () => {
     peers = await openPeers();
-    // An agent over HTTP hears what it is offered when it polls: told to do so more often, it keeps this file short.
+    // An HTTP agent gets its offers only when it polls, so a short heartbeat interval speeds up these tests.
     server = await startInteropServer({ agents: { heartbeatInterval: "5s" } });
   });
   afterEach(async () => {
@@ -75,7 +75,7 @@ describe.skipIf(skipPeers() !== undefined)("real supervisors", () => {
       exporters: { [exporter]: {} },
       service: { extensions: ["health_check"], pipelines: { traces: { receivers: ["nop"], exporters: [exporter] } } },
     });
-  /** The supervisor's own file says who it is. */
+  /** The instance UID in the supervisor's state file. */
   const savedUid = async (name: string): Promise<string> =>
     /instance_id: (\S+)/.exec(
       await readFile(join(folderOf(name), "supervisor", "persistent_state.yaml"), "utf8"),

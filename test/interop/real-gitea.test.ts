@@ -82,7 +82,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true, maxRetries: 10 });
 });
 
-test.skipIf(bin === undefined)("Gitea shows each state, and fails as its mock does", async () => {
+test.skipIf(bin === undefined)("Gitea shows each commit status, and returns the same errors as its mock", async () => {
   const created = await send(`${gitea.apiUrl}/user/repos`, owner, { name: "fleet", private: true, auto_init: true });
   expect(created.status).toBe(201);
   const tokenFile = join(folder, "token");

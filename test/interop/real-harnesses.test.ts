@@ -41,7 +41,7 @@ function outcomeOf(file: string): string {
   }
 }
 
-test.skipIf(!isExpected)("each gets a harness, or names the component that prevents it", { timeout: 120_000 }, () => {
+test.skipIf(!isExpected)("each real config gets a harness or names what prevents it", { timeout: 120_000 }, () => {
   const outcomes = readdirSync(FOLDER)
     .filter((file) => file.endsWith(".yaml"))
     .map(outcomeOf);

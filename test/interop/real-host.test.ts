@@ -15,9 +15,12 @@ const APPLIED = 1;
 const FAILED = 3;
 const START_MS = 120_000;
 const UPDATE_MS = 180_000;
-/** Status, accepts and reports remote configuration, effective configuration, own metrics, health, restart, heartbeat, components. */
+/**
+ * The supervisor's OpAMP capability bits: status, remote configuration (accepts and reports), effective configuration,
+ * own metrics, health, restart, heartbeat and components.
+ */
 const CAPABILITIES = 0x1 | 0x2 | 0x4 | 0x40 | 0x400 | 0x800 | 0x1000 | 0x2000 | 0x4000;
-/** A collector logs into a pipe of its supervisor, so only a silent one outlives it instead of dying of SIGPIPE. */
+/** Silence the collector, so that it can outlive its supervisor. Otherwise its next log line would cause a SIGPIPE. */
 const COLLECTOR_ARGS = ["--set=service.telemetry.metrics.level=none", "--set=service.telemetry.logs.level=fatal"];
 
 describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and collector", () => {
@@ -90,7 +93,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
       START_MS,
     ));
 
-  /** Supervisor and collector of this host. */
+  /** This host's supervisor and collector processes. */
   async function processes(): Promise<HostProcess[]> {
     if (host === undefined) return [];
     return (await listProcesses()).filter(
@@ -150,7 +153,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     expect(await readFile(join(host.folder, "supervisor", "effective.yaml"), "utf8")).toMatch(/debug/);
   });
 
-  it("says FAILED of a configuration that its collector refuses, and is APPLIED again with a good one", async () => {
+  it("reports FAILED for a configuration that its collector refuses, and is APPLIED again with a good one", async () => {
     const { uid } = await runs(OLD);
     const bad = await server.offerConfig(uid, config("no_such_exporter"));
     const failed = await agent(
@@ -200,7 +203,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     await answers(200);
   });
 
-  it("is not touched by an update while its supervisor could not start again on what it saved", async () => {
+  it("refuses an update if its supervisor could not restart with its saved configuration", async () => {
     const { uid } = await runs(OLD);
     const updater = await linked();
     const before = await pair();
@@ -239,7 +242,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     await agent("collector", "disconnected", ({ connected }) => !connected);
   });
 
-  it("is brought back when its supervisor was ended by SIGTERM, which leaves the collector on its ports", async () => {
+  it("recovers after SIGTERM ends its supervisor and leaves an orphaned collector on its ports", async () => {
     const { uid } = await runs(OLD);
     await linked();
     const before = await pair();
@@ -260,7 +263,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     const after = await pair();
     expect(after.collector.pid).not.toBe(before.collector.pid);
 
-    // The same under a running updater, which is told by nobody but its child's end.
+    // Repeat with the updater running. It must notice the supervisor's exit on its own.
     process.kill(after.supervisor.pid, "SIGTERM");
     const again = await eventually(
       "another supervisor",

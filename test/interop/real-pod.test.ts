@@ -124,7 +124,7 @@ describe.skipIf(skipPeers() !== undefined)("a pod", () => {
       expect(await pod.stop()).toBe(0);
       expect({ drains: pod.drains, refused: sender.refused() }).toEqual({ drains: 3, refused: 0 });
 
-      execFileSync("chmod", ["-R", "g+rwX", pod.volume]); // as fsGroup does at each mount
+      execFileSync("chmod", ["-R", "g+rwX", pod.volume]); // Kubernetes does this at each mount if `fsGroup` is set.
       pod.launch();
       await sender.flows();
       await pod.stop();

@@ -1,4 +1,7 @@
-/** From a backend's partial success, through the logs of a real collector and supervisor, to the server's rows. */
+/**
+ * Items that a backend rejects by partial success reach the server's database via a real collector's and supervisor's
+ * logs.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";

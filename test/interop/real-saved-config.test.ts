@@ -29,11 +29,14 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor", () => {
     if (root !== undefined) await rm(root, { recursive: true, force: true });
   });
 
-  /** Starts it on a storage folder; resolves with whether it came up, or what it said when it ended. */
+  /**
+   * Starts the supervisor on a storage folder. Resolves with "starts" if it becomes healthy, or with its log if it
+   * exits.
+   */
   async function startOn(storage: string): Promise<string> {
     const port = await lowPort();
     const config = {
-      server: { endpoint: "ws://127.0.0.1:1/v1/opamp" }, // nobody there: it starts all the same
+      server: { endpoint: "ws://127.0.0.1:1/v1/opamp" }, // The supervisor starts without a server too.
       capabilities: { accepts_remote_config: true, reports_remote_config: true },
       storage: { directory: storage },
       agent: {

@@ -10,7 +10,7 @@ import { skipPeers } from "../support/processes/peers.ts";
 /** Building the collector takes minutes when it is not cached. */
 const BUILD_MS = 1_800_000;
 
-/** `value` accepts any type. */
+/** Each scalar goes into the resource processor's `value`, which accepts any type. */
 const attributes = GO_SCALARS.map(([written], k) => `{key: k${k}, action: insert, value: ${written} }`);
 const CONFIG = `{receivers: {nop: }, exporters: {nop: }, processors: {resource: {attributes: [${attributes.join(", ")}]}},
   service: {"telemetry::logs::level": debug, pipelines: {logs: {receivers: [nop], processors: [resource], exporters: [nop]}}}}`;

@@ -16,7 +16,7 @@ const WITHIN_MS = 60_000;
 type Attribute = { key: string; value: { stringValue?: string } };
 type Description = { identifyingAttributes: Attribute[]; nonIdentifyingAttributes: Attribute[] };
 
-describe.skipIf(skipPeers() !== undefined)("the updater and the reference server", () => {
+describe.skipIf(skipPeers() !== undefined)("the updater, against the reference server,", () => {
   let folder: string;
   let server: ReferencePeer;
   let host: RealHost;
@@ -90,7 +90,7 @@ describe.skipIf(skipPeers() !== undefined)("the updater and the reference server
     expect(nameOf(whole)).toBe("myriarch-updater");
   });
 
-  it("refuses a package that is not the collector, before any download, and says so", async () => {
+  it("refuses a package that is not the collector, before any download, and reports InstallFailed", async () => {
     const base64 = (text: string): string => Buffer.from(text).toString("base64");
     await send({
       packagesAvailable: {
@@ -104,7 +104,7 @@ describe.skipIf(skipPeers() !== undefined)("the updater and the reference server
     );
   });
 
-  it("says goodbye", async () => {
+  it("sends a disconnect message when it stops", async () => {
     expect(await host.updater.stop()).toEqual({ code: 0, signal: null });
     await said("goodbye", (msg) => msg["agentDisconnect"] !== undefined);
   });

@@ -58,7 +58,7 @@ describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
     expect(await server.agents("stranger")).toEqual([]);
   });
 
-  it("registers with its whole state and says goodbye", async () => {
+  it("registers with its full state, and is marked as disconnected when it stops", async () => {
     const peer = await connect("whole");
     const seen = await row("whole", "a healthy row", ({ healthy }) => healthy);
     expect(seen).toMatchObject({
@@ -102,7 +102,7 @@ describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
     expect(peer.heard("syncError")).toEqual([]);
   });
 
-  it("that fails shows it once and is not offered the same again while it stays", async () => {
+  it("reports a failed install, and is not sent the same offer again on that connection", async () => {
     const host = "fails";
     const uid = randomUUID();
     const peer = await connect(host, ["-uid", uid, "-fail"]);
@@ -110,7 +110,8 @@ describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
     const offer = await server.offerPackage(uid, VERSION, artifact.artifact);
     const failed = await row(host, "InstallFailed", ({ packageStatus }) => packageStatus?.status === "install_failed");
     expect(failed.packageStatus?.error).toMatch(/peer was told to fail/);
-    // Whatever makes the server look again brings nothing: the next thing that this agent hears is another offer.
+    // Making the server recheck the agent must not resend the offer. The next offer that it gets is for another
+    // version.
     for (let i = 0; i < 5; i++) await server.nudge(uid);
     await server.closeOffer(offer);
     const other = await server.release("0.151.0", await archiveWith("another"));

@@ -1,4 +1,4 @@
-/** The reference library as a server: it reads what we write, we read what it writes, byte for byte where bytes are pinned. */
+/** Our OpAMP codec and client against the reference library's server. Golden frames must match byte for byte. */
 import { once } from "node:events";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
@@ -98,7 +98,7 @@ describe.skipIf(skipPeers() !== undefined)("the reference server", () => {
         `00${UID_FIELD}10062099504a00`,
         { sequenceNum: "6", capabilities: "10265", agentDisconnect: {} },
       ],
-    ])("of an agent: it decodes %s as intended, and answers", async (_, frame, meant) => {
+    ])("from an agent: the server decodes the frame for %s correctly, and answers", async (_, frame, meant) => {
       const written = encodeAgentToServer(decodeAgentToServer(Buffer.from(frame, "hex")));
       expect(Buffer.from(written).toString("hex")).toBe(frame);
       const [before, answers] = [messages().length, frames.length];
@@ -152,8 +152,8 @@ describe.skipIf(skipPeers() !== undefined)("the reference server", () => {
           },
         },
       ],
-    ])("of a server: it encodes %s as we do", async (_, frame, message) => {
-      // Known to the server from a message; the last one of the table above closed nothing on its side.
+    ])("from the server: it encodes %s to the same bytes as our codec", async (_, frame, message) => {
+      // Send a heartbeat, so that the server knows this agent. The disconnect message above left the socket open.
       const known = frames.length;
       socket.send(Buffer.from(`00${UID_FIELD}1005209950`, "hex"));
       await next(known);

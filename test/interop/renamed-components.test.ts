@@ -16,7 +16,7 @@ const STARTER = fileURLToPath(new URL("../../examples/starter", import.meta.url)
 const BUILD_MS = 1_800_000;
 
 test.skipIf(skipPeers() !== undefined)(
-  "the starter has the names that a collector lists, and is also valid with the old names",
+  "the starter uses the component names that a collector lists, and is also valid with the old names",
   async () => {
     const collector = await buildCollector({ version: "0.164.1", generation: "current" });
     const { stdout } = await promisify(execFile)(collector, ["components"]);

@@ -14,7 +14,7 @@ const { folder: FOLDER, isExpected } = OUTSIDE_DATA.reportedFiles;
 
 const read = (name: string, file: string): string => readFileSync(join(FOLDER, name, file), "utf8");
 
-/** A case has a file, a script that prints one, or a repository whose first object is a blueprint. */
+/** A case's configuration comes from a file, from a script that prints it, or from a repository's first blueprint. */
 function inputOf(name: string): string {
   const script = join(FOLDER, name, "make.py");
   if (existsSync(script)) return execFileSync("python3", [script], { encoding: "utf8" });
@@ -40,7 +40,7 @@ describe.skipIf(!isExpected)("reported files", { timeout: 120_000 }, () => {
     ["yaml-that-collectors-accept", "receivers.sqlquery.queries.0.sql", /^select id, note from jobs$/],
     ["not-a-secret", "exporters.clickhouselogsexporter.dsn", /^tcp:\/\/store.example.com:9000\/logs$/],
     ["slow-large-map", "processors.lookup.table.host4999", /^rack$/],
-  ])("%s: renders %s", async (name, path, value) => {
+  ])("%s: the import renders the expected value at %s", async (name, path, value) => {
     const { render } = await importTexts([inputOf(name)]);
     expect(parse(await render(), { uniqueKeys: false })).toHaveProperty(path, expect.stringMatching(value));
   });
@@ -71,7 +71,7 @@ describe.skipIf(!isExpected)("reported files", { timeout: 120_000 }, () => {
     expect((await myrctl(command)).code).toBe(0);
   });
 
-  it("multi-file: needs --merge, and says so", async () => {
+  it("multi-file: import fails with advice to use --merge, and succeeds with it", async () => {
     const texts = ["parts.yaml", "service.yaml"].map((file) => read("multi-file", file));
     expect(await importTexts(texts)).toMatchObject({ code: 1, err: expect.stringContaining("--merge") as string });
     const { render } = await importTexts(texts, "--merge");

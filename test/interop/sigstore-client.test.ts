@@ -57,7 +57,7 @@ async function whoAccepts(options: Parameters<Authority["signFile"]>[1]): Promis
 }
 
 test.each(["rekor1", "rekor1-timestamp", "rekor1-without-promise", "rekor2-timestamp"] as const)(
-  "both accept the form %s",
+  "our verifier and the sigstore client both accept a bundle of the form %s",
   async (form) => {
     expect(await whoAccepts({ tag, form })).toEqual({ ours: true, client: true });
   },
@@ -78,7 +78,7 @@ test.each([
       "other-root",
     ] as const
   ).map((defect) => ({ tag, defect })),
-])("both reject %j", async (options) => {
+])("our verifier and the sigstore client both reject a bundle signed with %j", async (options) => {
   expect(await whoAccepts(options)).toEqual({ ours: false, client: false });
 });
 
@@ -87,6 +87,6 @@ test.each([
   { tag: `${tag}-rc1` },
   { tag, defect: "attestation" },
   { tag, defect: "log-names-other-certificate" },
-] as const)("only our verifier rejects %j", async (options) => {
+] as const)("only our verifier rejects a bundle signed with %j", async (options) => {
   expect(await whoAccepts(options)).toEqual({ ours: false, client: true });
 });

@@ -1,6 +1,6 @@
 /**
- * A second opinion on the local signing authority: sigstore-python accepts what it signs and refuses each defect that it
- * knows of. It is installed for the test, unless `MYRIARCH_SIGSTORE_PYTHON` names a Python that has the package `sigstore`.
+ * Checks the local signing authority with sigstore-python, which must accept its valid bundles and refuse the defective
+ * ones. The test installs the package `sigstore`, unless `MYRIARCH_SIGSTORE_PYTHON` names a Python that has it.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -76,11 +76,11 @@ describe.skipIf(python === undefined)("sigstore-python", () => {
   });
   afterAll(() => rm(folder, { recursive: true }));
 
-  it.each(FORMS)("accepts the form %s", (form) => {
+  it.each(FORMS)("accepts a bundle of the form %s", (form) => {
     expect(verdicts[form]).toBe("accepted");
   });
 
-  it.each(DEFECTS)("refuses %s", (defect) => {
+  it.each(DEFECTS)("refuses a bundle with the defect %s", (defect) => {
     expect(verdicts[defect]).toMatch(/^refused/);
   });
 });

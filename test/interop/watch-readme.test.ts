@@ -29,7 +29,7 @@ const RELEASES: Release[] = [
 ];
 const NOBODY = 65_534;
 const WAIT_MS = 120_000;
-/** One is in a field that the collector redacts. It reports the other in plain text. */
+/** The token is in a field that the collector redacts. The collector reports the password in plain text. */
 const SECRETS = { OTLP_TOKEN: "tok-4f9a1c77e2b05d38", OTLP_PASSWORD: "pw-b81e6d02c95f47a3" };
 
 type Collector = { version: string; folder: string; healthPort: number; child?: Child };
@@ -64,7 +64,7 @@ const untilConnected = ({ version }: Collector, connected: boolean) =>
 const snippetFor = async (options: string) =>
   JSON.parse(await machine.run(`myrctl watch snippet -o json ${options}`)) as { content: string; token: string };
 
-/** Whether the extension that the collector had before still runs. */
+/** Whether the collector's own `health_check` extension responds, which the watch snippet must not replace. */
 const isHealthy = ({ healthPort }: Collector): Promise<boolean> =>
   fetch(`http://127.0.0.1:${healthPort}`).then(
     async (response) => response.ok && (await response.text()) !== "",
@@ -109,13 +109,13 @@ async function prepareCollector(release: Release): Promise<Collector> {
   return collector;
 }
 
-/** Root runs the commands as nobody, if that account can run the clone. */
+/** If the test runs as root, returns the account `nobody` for the commands, provided that it can run the clone. */
 async function unprivilegedAccount(): Promise<{ id: number; env: NodeJS.ProcessEnv } | undefined> {
   const [setpriv = "", ...args] = asAccount(NOBODY);
   const probe = [process.execPath, join(CLONE, "src/bin/myrctl.ts"), "--version"];
   if (process.getuid?.() !== 0 || spawnSync(setpriv, [...args, ...probe], { cwd: folder }).status !== 0)
     return undefined;
-  // Root's cache is closed to that account.
+  // That account cannot read root's cache, so it gets a copy of Temporal.
   const temporal = join(folder, "temporal");
   await copyFile((await ensureTemporal(console.error)).path, temporal);
   const cache = join(folder, "home", ".cache");
@@ -184,7 +184,7 @@ describe.skipIf(skipPeers() !== undefined)("watching by the README's commands", 
     };
     for (let round = 0; round < 10; round++) {
       const signal = round % 2 === 0 ? "SIGTERM" : "SIGKILL";
-      // Together, as after a reboot, or one while the other runs.
+      // Restart both collectors together, as after a reboot, or one at a time.
       if (round % 4 < 2) await Promise.all(collectors.map((collector) => restart(collector, signal)));
       else for (const collector of collectors) await restart(collector, signal);
       expect(await identities(), `round ${round}`).toEqual(before);
@@ -215,7 +215,7 @@ describe.skipIf(skipPeers() !== undefined)("watching by the README's commands", 
     expect(await machine.run("myrctl gitops status")).toContain("--git");
     expect(JSON.parse(await call("/gitops/sync", "POST"))).toMatchObject({ code: "git_not_configured" });
     expect(await get("/gitops/status")).toMatchObject({ configured: false, deliveryWaiting: false });
-    // Its other checks depend on the machine, such as the one of free disk space.
+    // Ignore doctor's exit code: its other checks, such as free disk space, depend on the machine.
     const doctor = await machine.run("myriarchd doctor --config ~/myriarch-data/server.yaml || true");
     expect(doctor).toMatch(/^skipped +git\b/m);
     expect(read("logs/myriarchd.log")).not.toMatch(/"level":[56]0|"level":40.*\b(git|sync|repository)\b/i);
@@ -242,7 +242,7 @@ describe.skipIf(skipPeers() !== undefined)("watching by the README's commands", 
       const withoutSecret = await start(collector);
       await untilPrinted(withoutSecret, "401");
       await withoutSecret.stop();
-      // A number, which must stay a string.
+      // The values look like numbers, but must stay strings.
       const env = Object.fromEntries(values.extraEnvs.map(({ name }) => [name, `70${index}`]));
       await start(collector, { ...env, MYRIARCH_WATCH_TOKEN: token });
       await untilConnected(collector, true);

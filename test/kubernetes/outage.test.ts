@@ -18,7 +18,7 @@ const SENDERS: Kind[] = ["grpc", "keep-alive", "one-shot", "one-shot"];
 /** One outage serves all modes, because the server takes minutes to resume its rollouts. */
 type Scenario = { during(): Promise<void>; after(): Promise<void> };
 
-/** Its rollout is interrupted, and its pods are replaced by pods that run the fallback. */
+/** The outage interrupts the Deployment's rollout, and its pods are replaced by pods that run the fallback. */
 async function deployment(release: Release): Promise<Scenario & { begin(): Promise<void> }> {
   const { site } = world;
   await release.commit();

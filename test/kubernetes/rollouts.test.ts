@@ -15,7 +15,7 @@ beforeAll(async () => void (world = await openWorld()));
 afterAll(() => world?.stop());
 
 const LOSSY = withProcessor("probabilistic_sampler", { sampling_percentage: 0 });
-/** Enough that each of three pods almost always has a sender. */
+/** Enough senders that each of three pods almost always has one. */
 const LONG_LIVED: Kind[] = Array.from({ length: 12 }, (_, n) => (n % 2 === 0 ? "grpc" : "keep-alive"));
 
 /**
@@ -27,7 +27,7 @@ const STICKY = {
   "RolloutPolicy.dataFlow.maxWait": "1m",
 };
 
-/** Holds up the supervisor's next collector, as a busy node does, for longer than the supervisor waits by default. */
+/** Suspends the next collector process for longer than the supervisor's default start timeout, as a busy node might. */
 const DELAY_NEXT_START = `child() {
   found=
   for file in /proc/[0-9]*/stat; do
@@ -47,8 +47,8 @@ async function gateway(release: Release, edits?: Record<string, unknown>): Promi
 }
 
 /**
- * By chance, every sender can end up at the last unchanged pod, which the rollout then keeps. As the docs advise, new
- * senders are started, and the hold must lift without an operator.
+ * Waits for the rollout to end. By chance, all senders can end up at the last unchanged pod, which holds the rollout.
+ * This function then starts new senders, as the docs advise, and the hold must lift without an operator.
  */
 async function finish(release: Release, progress: Progress): Promise<Rollout> {
   const first = await progress();
@@ -60,7 +60,7 @@ async function finish(release: Release, progress: Progress): Promise<Rollout> {
   return progress();
 }
 
-// First and alone, because another test changes the node's zone.
+// This test runs first and alone, because a later test changes the node's zone.
 test("a pod is ready only while it runs pipelines, and its attributes work in selectors and templates", async (context) => {
   const release = new Release(world, context, "labeled");
   await release.install("--set replicaCount=1,attributes.team=payments");

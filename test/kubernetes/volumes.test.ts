@@ -1,4 +1,4 @@
-/** What the chart's pods use of their node: its logs, and volumes from which nothing can be executed. */
+/** How the chart's pods use their node: reading its pod logs, and running on `noexec` volumes. */
 import { afterAll, beforeAll, describe, test, type TestContext } from "vitest";
 import { withProcessor } from "../containers/support/guide.ts";
 import { COLLECTOR_IMAGE } from "../containers/support/images.ts";
@@ -14,7 +14,7 @@ beforeAll(async () => {
   world = await openWorld();
   await world.addImage(SECOND);
   await world.addImage(THIRD, nodeInputs().presetCollector);
-  // As on GKE's default node image.
+  // Mount the collector's folder `noexec`, as on GKE's default node image.
   await world.cluster.node.sh(
     "folder=/var/lib/myriarch-collector; mkdir $folder; mount --bind -o noexec $folder $folder",
   );
@@ -136,10 +136,10 @@ describe("where the kubelet's folder is noexec too", () => {
     context.expect(await release.runningVersion((await release.ready(1))[0])).toContain(SECOND);
   });
 
-  test.concurrent("with versionSource image, a pod has the gate, and takes its version only from the image", async (context) => {
+  test.concurrent("with versionSource image, a pod is checked by the data flow gate, and takes its version only from the image", async (context) => {
     const release = new Release(world, context, "pinned");
     const flags = "--set versionSource=image,replicaCount=1";
-    // As in a configuration that was imported from upstream's chart.
+    // These settings are typical of a configuration imported from upstream's chart.
     const base = {
       ...versioned(SECOND),
       "Blueprint.config.extensions": { health_check: { endpoint: "${env:MY_POD_IP}:13133" } },

@@ -15,7 +15,7 @@ import { BACKEND_CA, openWorld, type World } from "./support/world.ts";
 
 const NAME = "plain";
 const REPLICAS = 3;
-/** What a user has in the values of upstream's chart. */
+/** A user's existing collector configuration, from the values of upstream's chart. */
 const CONFIG = {
   extensions: { health_check: { endpoint: "${env:MY_POD_IP}:13133" } },
   receivers: { otlp: { protocols: { http: { endpoint: "${env:MY_POD_IP}:4318" } } } },
@@ -32,7 +32,7 @@ afterAll(() => world?.stop());
 
 type Snippet = { config: object; extraEnvs: object[] };
 
-/** Asks through the server's public address, as a user does, and creates the Secret. */
+/** Gets the watch snippet through the server's public address, as a user does, and creates its Secret. */
 async function readSnippet(): Promise<Snippet> {
   const { site } = world;
   await writeFiles(site.cwd, { "values.yaml": JSON.stringify({ mode: "deployment", config: CONFIG }) });
@@ -44,7 +44,10 @@ async function readSnippet(): Promise<Snippet> {
   return parse(content) as Snippet;
 }
 
-/** Upstream's chart cannot be downloaded in the box. The collector merges the two files as Helm merges values. */
+/**
+ * Imitates upstream's chart, which cannot be downloaded in the sandbox. The collector merges the two configuration
+ * files as Helm would merge the values.
+ */
 async function deploy({ config, extraEnvs }: Snippet): Promise<void> {
   const { cluster } = world;
   const image = await importUpstreamImage(FIRST);
@@ -114,7 +117,7 @@ test("a deleted pod leaves no row, whether or not it is replaced", async () => {
   }
 });
 
-test("a rollout to their namespace neither counts nor changes them", async (context) => {
+test("a rollout to the namespace of watched pods neither counts nor changes them", async (context) => {
   const release = new Release(world, context, "managed");
   const namespace = { "Fleet.selector.matchLabels": { "k8s.namespace.name": "otel" } };
   await release.commit(namespace);

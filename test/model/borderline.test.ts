@@ -26,7 +26,7 @@ const { accept, count } = helpersOf(() => world);
 const BAD = { batch: 102 };
 const inLab = () => must(world.newestOf("lab"));
 const labHost = (): Host => must(world.hosts.find(({ name }) => name === "h4"));
-/** The hosts of `edge`, in the order of its newest rollout. */
+/** The host at this position among the targets of the newest rollout of `edge`. */
 const target = (at: number): Host => must(world.hosts.find(({ name }) => name === world.newest?.targets[at]?.host));
 
 /** Three hosts in `edge`, and one in `lab`. */
@@ -85,7 +85,7 @@ describe("a successor", () => {
 });
 
 describe("a host that leaves its fleet", () => {
-  test("gets no stop from a later pause there", async () => {
+  test("is not stopped by a later pause in its former fleet", async () => {
     await world.commit({ ...BAD, policy: ASKS_FIRST });
     await world.setSite(target(0), "lab");
     await accept("pause");
@@ -93,7 +93,7 @@ describe("a host that leaves its fleet", () => {
     expect([inLab().state, count(BAD)]).toEqual(["succeeded", 2]);
   });
 
-  test("keeps its stop after a resume there", async () => {
+  test("keeps its stop after a resume in its former fleet", async () => {
     await world.commit({ ...BAD, policy: ASKS_FIRST });
     await accept("pause");
     await world.setSite(target(0), "lab");
@@ -102,7 +102,7 @@ describe("a host that leaves its fleet", () => {
     expect([inLab().state, count(BAD)]).toEqual(["paused", 0]);
   });
 
-  test("brings no pause to a fix in its new fleet", async () => {
+  test("does not pass its former fleet's pause on to a fix in its new fleet", async () => {
     await world.commit({ ...BAD, policy: ASKS_FIRST });
     await accept("pause");
     await world.setSite(target(0), "lab");
@@ -131,7 +131,7 @@ describe.each(CHANGES)("a bad $part", ({ good, bad }) => {
       expect(runs(labHost(), bad)).toBe(true);
     }
 
-    test("is rolled back there too if the host's attribute moved it", async () => {
+    test("is rolled back on that host too if the host's attribute moved it", async () => {
       await moveIn("attribute");
       await accept("rollback");
       expect(count(good)).toBe(4);
@@ -143,7 +143,7 @@ describe.each(CHANGES)("a bad $part", ({ good, bad }) => {
       expect(count(good)).toBe(4);
     });
 
-    test("stays there if a commit moved the host, until a rollout with gates changes it", async () => {
+    test("stays on that host if a commit moved it, until a rollout with gates changes it", async () => {
       await moveIn("label");
       await accept("rollback");
       await world.commit({ ...good, policy: ASKS_FIRST });
@@ -166,7 +166,7 @@ describe.each(CHANGES)("a bad $part", ({ good, bad }) => {
     },
   );
 
-  test("that is unfinished gives way to the good state of the fleet that the host's attribute selects", async () => {
+  test("that is unfinished is replaced by the good state of the fleet that the host's attribute selects", async () => {
     await world.commit({ version: "0.161.0", sampling: 2 }, "lab");
     await world.commit({ ...bad, policy: APPROVED });
     const canary = target(0);
@@ -222,7 +222,7 @@ describe("a fleet that lost its hosts after a version was stopped", () => {
     expect([world.newest?.state, (await world.join()).config?.batch]).toEqual(["paused", 100]);
   });
 
-  test("keeps the stop through a fix that its first new host proves", async () => {
+  test("keeps the stop after a fix succeeds on its first new host", async () => {
     await world.commit({ version: "0.161.0", policy: AT_ONCE });
     const host = await world.join();
     expect(host.version).toBe("0.161.0");

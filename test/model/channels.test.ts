@@ -1,4 +1,7 @@
-/** Over seeded states, every channel advises only accepted controls, and counts hosts alike. */
+/**
+ * For seeded random rollout states, every output channel (API, myrctl, web UI, notifications) must advise only controls
+ * that would be accepted, and count hosts in the same way.
+ */
 import { expect, test } from "vitest";
 import { situationOf } from "../support/rows/situation.ts";
 import { seededChance } from "../support/seeded-chance.ts";
@@ -53,7 +56,7 @@ function randomView(chance: () => number): ControlView {
   });
 }
 
-/** How a sentence advises each control. */
+/** Patterns that detect when a text advises each control. */
 const WORDS: [ControlName, RegExp][] = [
   ["retry", /\bretr(y|ies)\b/],
   ["rollback", /\brolls? back\b|rollouts rollback|repeat the rollback/],
@@ -112,7 +115,7 @@ test("every control that a channel advises is accepted", () => {
   expect([[...refused], reached.size]).toEqual([[], WORDS.length]);
 });
 
-test("myrctl, the web UI, Temporal's details and the notified outcome count each host once, and alike", () => {
+test("myrctl, the web UI, Temporal's details and the notified outcome count each host once, and agree on the counts", () => {
   const chance = seededChance(7);
   for (let made = 0; made < STATES; made += 1) {
     const some = (): number => Math.floor(chance() * 4);

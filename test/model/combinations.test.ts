@@ -1,4 +1,7 @@
-/** Examples in which two rules meet: a failed trial and a success, a revocation and a revert, a move and a freeze. */
+/**
+ * Examples in which two rules interact: a failed first configuration and a successful version, a revocation and a
+ * revert, a move and a freeze.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
 import { APPROVED, helpersOf, must } from "./support/examples.ts";
@@ -12,7 +15,7 @@ afterAll(() => database.stop());
 const { count, hostWith } = helpersOf(() => world);
 const LAB = { ...EDGE, fleet: "lab", sites: ["lab"] };
 
-test("the success of a version does not prove a first configuration that failed", async () => {
+test("a successful version rollout does not make a failed first configuration last known good", async () => {
   world = await World.create(database, { hosts: 4 });
   const first = must(world.hosts[0]);
   await world.setBehavior(first, "slow");
@@ -22,7 +25,7 @@ test("the success of a version does not prove a first configuration that failed"
   expect([world.newest?.state, count({ batch: 100 })]).toEqual(["succeeded", 0]);
 });
 
-test("a revert to a revoked release does not keep a rollback from returning the configuration", async () => {
+test("a revert to a revoked release does not keep a rollback from restoring the configuration", async () => {
   world = await World.create(database, { hosts: 2 });
   await world.commit({});
   await world.commit({ version: "0.162.0", batch: 102, policy: APPROVED });
@@ -32,7 +35,7 @@ test("a revert to a revoked release does not keep a rollback from returning the 
   expect([count({ batch: 100 }), count({ version: "0.162.0" })]).toEqual([2, 1]);
 });
 
-test("a rollback in a freeze returns a host that moved in with the same change", async () => {
+test("a rollback during a freeze also rolls back a host that moved in with the same change", async () => {
   world = await World.create(database, { hosts: ["a", "a", "lab"] });
   await world.push({ fleets: [{ ...EDGE, sites: ["a"] }, LAB] });
   await world.commit({ batch: 102, policy: APPROVED });

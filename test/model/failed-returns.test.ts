@@ -1,4 +1,4 @@
-/** Examples of docs/guides/rollback.md: the state that hosts return to fails on some of them, or on all. */
+/** Examples from docs/guides/rollback.md in which the rollback target fails on some hosts, or on all. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { adviseControls } from "../../src/domain/explain/advise-controls.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
@@ -49,7 +49,7 @@ describe("the old configuration fails on one host during a rollback", () => {
     return first;
   }
 
-  test("the host is put back on what it ran, and the other hosts return", async () => {
+  test("the host goes back to the configuration that it was running, and the other hosts are rolled back", async () => {
     const host = await rollBack();
     await world.wait(DAY);
     expect([down(), count(OLD), world.newest?.state]).toEqual([[], 2, "rolled_back"]);
@@ -65,7 +65,7 @@ describe("the old configuration fails on one host during a rollback", () => {
     expect(await world.tryAdvice(host)).toMatchObject([{ control: "retry", outcome: "applied" }]);
   });
 
-  test("retry tries the return again, and brings the change to no other host", async () => {
+  test("retry repeats the host's rollback, and sends nothing to other hosts", async () => {
     const host = await rollBack();
     const sent = world.receipts.length;
     await accept("retry");
@@ -101,7 +101,7 @@ test("a host that fails in every state does not stop the rollback of the others"
   expect([down(), count(OLD), await notRolledBack()]).toEqual([[first.name], 2, 1]);
 });
 
-test("a host whose old version and configuration fail as a pair keeps its pair, and the others return", async () => {
+test("a host whose old version and configuration fail as a pair keeps the new pair, and the others are rolled back", async () => {
   world = await World.create(database, { hosts: 3 });
   await world.commit({});
   const change = { ...BAD, version: "0.162.0" };
@@ -116,7 +116,7 @@ test("a host whose old version and configuration fail as a pair keeps its pair, 
   expect([count({ ...OLD, version: INSTALLED }), await notRolledBack()]).toEqual([3, 0]);
 });
 
-test("a host that was offline and fails its late return is put back, and retry returns it", async () => {
+test("a host whose rollback fails after it reconnects keeps the new configuration, and retry rolls it back", async () => {
   const [first] = await rollOutBadChange(3);
   await world.setConnected(first, false);
   await accept("rollback");
@@ -129,7 +129,7 @@ test("a host that was offline and fails its late return is put back, and retry r
   expect([count(OLD), await notRolledBack()]).toEqual([3, 0]);
 });
 
-test("a revert continues past a host that cannot return, and retry returns it", async () => {
+test("a revert continues past hosts on which it fails, and retry reverts them", async () => {
   world = await World.create(database, { hosts: 4 });
   await world.commit({});
   const waves = [{ name: "most", upTo: 3 }, ...APPROVED.waves.slice(1)];
@@ -144,7 +144,7 @@ test("a revert continues past a host that cannot return, and retry returns it", 
   expect(count(OLD)).toBe(4);
 });
 
-test("a revert whose version fails on a host still returns its configuration, and asks for a retry", async () => {
+test("a revert whose version fails on a host still restores its configuration, and advises a retry", async () => {
   world = await World.create(database, { hosts: 3 });
   await world.commit({});
   await world.commit({ ...BAD, version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
@@ -185,7 +185,7 @@ describe("the old configuration fails on every host", () => {
     expect([count(OLD), await notRolledBack(), world.newest?.state]).toEqual([6, 0, "rolled_back"]);
   });
 
-  test("hosts that tried it at the same time are put back, and catch-up does not stop them again", async () => {
+  test("hosts that tried it concurrently go back to the new configuration, and catch-up does not send the old one again", async () => {
     const hosts = await rollOutBadChange(4, { waves: [] });
     breakOn(hosts, OLD.batch);
     await accept("rollback");

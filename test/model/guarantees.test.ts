@@ -48,7 +48,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
   const accept = async (...args: Parameters<World["control"]>): Promise<void> =>
     expect(await world.control(...args)).toMatchObject({ outcome: "applied", changed: true });
 
-  /** Five hosts at the last known good state. */
+  /** Creates a fleet of five hosts in the last known good state. */
   async function createFleet(): Promise<void> {
     world = await World.create(database, { hosts: 5 });
     await world.commit({});
@@ -61,7 +61,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
     await world.commit({ ...bad, policy });
     expect(count(bad)).toBe(1);
   }
-  /** The canary is offline, slow or failing before it is offered anything. */
+  /** Starts the bad rollout, and lets `prepare` make the canary offline, slow or failing before its offer. */
   async function beforeCanary(policy: Policy, prepare: (canary: Host) => Promise<void>): Promise<Host> {
     await createFleet();
     await world.commit({ ...bad, policy: { ...policy, waves: askFirst(policy) } });
@@ -103,7 +103,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
   }
 
   describe("1: a stop stays", () => {
-    test.each(EACH_STOP)("%s: time and a restart spread nothing", async (stop) => {
+    test.each(EACH_STOP)("%s: the change reaches no further host after a day and a restart", async (stop) => {
       const updated = await stopAfterCanary(stop);
       await world.wait(DAY);
       await world.restart();
@@ -162,7 +162,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect([state(), count(fix)]).toEqual(["succeeded", 5]);
     });
 
-    test("a person's pause passes to a fix too", async () => {
+    test("a fix inherits an operator's pause too", async () => {
       await stopAfterCanary("pause");
       await world.commit(fix);
       expect([state(), count(fix)]).toEqual(["paused", 0]);
@@ -171,7 +171,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
     });
 
     test.each(["pause", "abort", "rollback"] as const)(
-      "a failed canary with onThreshold: %s stays alone",
+      "after a failed canary with onThreshold: %s, an unrelated commit starts paused",
       async (on) => {
         await beforeCanary({ ...UNGATED, onThreshold: on }, (host) => world.setBehavior(host, "fails"));
         await world.commit({ ...UNRELATED, policy: AT_ONCE });
@@ -290,7 +290,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect([state(), count(bad)]).toEqual(["paused", 0]);
     });
 
-    test("the hold passes to an unrelated commit", async () => {
+    test("an unrelated commit inherits the hold", async () => {
       await offlineCanary();
       await world.wait(DAY);
       await world.commit({ ...UNRELATED, policy: AT_ONCE });
@@ -357,7 +357,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
   describe("6: gates are never skipped", () => {
     const EMPTY = { name: "early", upTo: "10%" } as const;
 
-    test("an empty two_person wave passes its approval on", async () => {
+    test("the approval of an empty two_person wave applies to the next wave", async () => {
       await reachCanary({ waves: [CANARY, { ...EMPTY, approval: "two_person" }, REST] });
       await accept("approve", { by: "ada" });
       expect([state(), count(bad)]).toEqual(["waiting_approval", 1]);
@@ -365,7 +365,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(count(bad)).toBe(5);
     });
 
-    test("an empty wave passes its bake on", async () => {
+    test("the bake of an empty wave applies to the next wave", async () => {
       await createFleet();
       const waves = [CANARY, { ...EMPTY, bake: "30m" as const }, { name: "three", upTo: 3 }, REST];
       await world.commit({ ...bad, policy: { waves } });
@@ -422,7 +422,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       },
     );
 
-    test("it returns hosts that two changes have moved", async () => {
+    test("it restores hosts that two unfinished changes have reached", async () => {
       await reachCanary();
       await world.commit(fix);
       await world.commit({ ...good, policy: GUARDED });
@@ -438,7 +438,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       return advice.filter(({ outcome }) => outcome === "refused");
     };
 
-    test("every target is offline", async () => {
+    test("when every target is offline", async () => {
       await createFleet();
       await world.setConnected(world.hosts, false);
       await world.commit(bad);
@@ -446,12 +446,12 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(await refusedAdvice()).toEqual([]);
     });
 
-    test.each(EACH_STOP)("after the stop: %s", async (stop) => {
+    test.each(EACH_STOP)("after a stop by %s", async (stop) => {
       await stopAfterCanary(stop);
       expect(await refusedAdvice()).toEqual([]);
     });
 
-    test.each(["runs", "was aborted"])("a host still rolls back, and the rollback %s", async (rollback) => {
+    test.each(["runs", "was aborted"])("when a host is still rolling back, and the rollback %s", async (rollback) => {
       await reachCanary();
       const host = canary();
       await world.setBehavior(host, "slow");
@@ -463,14 +463,14 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(await refusedAdvice()).toEqual([]);
     });
 
-    test("paused before any host was updated", async () => {
+    test("when the rollout was paused before any host was updated", async () => {
       await createFleet();
       await world.commit({ ...bad, policy: { waves: askFirst(UNGATED) } });
       await accept("pause");
       expect(await refusedAdvice()).toEqual([]);
     });
 
-    test("a host has failed and the rollout continues", async () => {
+    test("when a host has failed and the rollout continues", async () => {
       await createFleet();
       const waves = [{ name: "two", upTo: 2, approval: "required" as const, bake: "30m" as const }, REST];
       await world.commit({ ...bad, policy: { waves, tolerates: 1 } });
@@ -491,19 +491,22 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
 });
 
 describe("a host that skipped the last known good version", () => {
-  test.each([false, true])("is rolled back to its own, then catches up (after another commit: %s)", async (commits) => {
-    const world = await World.create(database, { hosts: 3 });
-    await world.commit({ version: "0.161.0" });
-    await world.commit({ version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
-    const host = await world.join();
-    expect(host.version).toBe("0.162.0");
-    if (commits) await world.commit(UNRELATED);
-    await world.control("rollback");
-    await world.wait(DAY);
-    const versions = world.receipts.flatMap((one) => (one.host === host ? (one.version ?? []) : []));
-    expect([...new Set(versions)]).toEqual(["0.162.0", "0.160.0", "0.161.0"]);
-    expect(host.version).toBe("0.161.0");
-  });
+  test.each([false, true])(
+    "is rolled back to its own previous version, then catches up (after another commit: %s)",
+    async (commits) => {
+      const world = await World.create(database, { hosts: 3 });
+      await world.commit({ version: "0.161.0" });
+      await world.commit({ version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
+      const host = await world.join();
+      expect(host.version).toBe("0.162.0");
+      if (commits) await world.commit(UNRELATED);
+      await world.control("rollback");
+      await world.wait(DAY);
+      const versions = world.receipts.flatMap((one) => (one.host === host ? (one.version ?? []) : []));
+      expect([...new Set(versions)]).toEqual(["0.162.0", "0.160.0", "0.161.0"]);
+      expect(host.version).toBe("0.161.0");
+    },
+  );
 });
 
 describe("a fleet's first commit", () => {
@@ -540,7 +543,7 @@ describe("a fleet's first commit", () => {
     expect(world.hosts.filter(({ config }) => config?.batch === 101)).toEqual([]);
   });
 
-  test.each([true, false])("its rollback stays (configuration handover: %s)", async (hasHandover) => {
+  test.each([true, false])("its rollback is not undone later (configuration handover: %s)", async (hasHandover) => {
     const world = await World.create(database, { hosts: 5, hasHandover });
     await world.commit({ version: "0.162.0", policy: UNGATED });
     expect(world.newest?.state).toBe("succeeded");

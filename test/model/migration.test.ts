@@ -22,7 +22,7 @@ beforeEach(async () => {
   });
 });
 
-/** Empties the migration's columns, and runs its updates again. */
+/** Resets the columns that the migration adds, and reruns its `update` statements. */
 async function migrateAgain(): Promise<void> {
   const sql = readFileSync(new URL("../../src/store/migrations/0076-host-history.sql", import.meta.url), "utf8");
   for (const [, table, column] of sql.matchAll(/^alter table (\w+) add column (\w+)/gm))

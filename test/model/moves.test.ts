@@ -23,7 +23,7 @@ const EACH_MOVE = Object.keys(MOVES) as (keyof typeof MOVES)[];
 const move = (how: keyof typeof MOVES) => world.push(MOVES[how](world.head, must(world.git.fleets[1])));
 const inLab = () => ({ on: must(world.newestOf("lab")) });
 
-/** Three hosts in `edge`, and one in `lab`. */
+/** Creates two fleets in the same state: `edge` with three hosts, and `lab` with one. */
 async function createEqualFleets(): Promise<void> {
   world = await World.create(database, { hosts: ["a", "a", "a", "lab"] });
   await world.push({
@@ -35,7 +35,7 @@ async function createEqualFleets(): Promise<void> {
 }
 
 describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
-  /** The change has succeeded in `lab`. */
+  /** Creates both fleets, rolls the change out in `lab`, and then gives `lab` this policy. */
   async function createFleets(policy: Policy): Promise<void> {
     await createEqualFleets();
     await world.commit(bad, "lab");
@@ -171,7 +171,7 @@ test("a host that failed in its former fleet catches up in its new one", async (
 });
 
 test.each(CHANGES)(
-  "a rollback returns a host that moved in with its $part, and is no target",
+  "a rollback also covers a host that is not a target but moved in with the same $part",
   async ({ good, bad }) => {
     await createEqualFleets();
     for (const fleet of ["edge", "lab"]) await world.commit({ ...bad, policy: BAKED }, fleet);
@@ -237,7 +237,7 @@ test("a host that carries traffic keeps the freeze of its former fleet before it
   expect(host.config?.batch).toBe(100);
 });
 
-test("a rollback returns the configuration that a host brought along, although it was to get only the version", async () => {
+test("a rollback also undoes the configuration that a host moved in with, although the host was to get only the version", async () => {
   await createEqualFleets();
   await world.commit({ batch: 102 }, "lab");
   const host = hostWith({ batch: 102 });

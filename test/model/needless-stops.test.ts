@@ -1,4 +1,6 @@
-/** A rollout keeps its waves while hosts are briefly away, and stops only for harm that its change may have caused. */
+/**
+ * A rollout keeps its waves while hosts are briefly offline, and stops only for harm that its change may have caused.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { listTargets } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
@@ -56,7 +58,7 @@ describe("hosts that are briefly offline", () => {
     const away = others();
     await world.setConnected(away, false);
     world.clock.advance(60 * 60_000);
-    // What the API records when it starts after an outage.
+    // Simulate the rows that the API writes when it starts after an outage.
     await database.pool.query("update restore_check set started_at = $1", [world.clock.tick()]);
     await database.pool.query(
       `insert into restore_baselines (uid, host, seen_at, state) select uid, uid, last_seen_at, '{}' from agents where not connected`,
@@ -69,7 +71,7 @@ describe("hosts that are briefly offline", () => {
     expect(standing()).toEqual(["waiting_approval", [], 5]);
   });
 
-  test("count no longer once they have stayed offline", async () => {
+  test("no longer count toward a wave's size once they have stayed offline", async () => {
     await start(10);
     await change(POLICY);
     await world.setConnected(others().slice(3), false);

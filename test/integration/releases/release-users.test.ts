@@ -20,11 +20,11 @@ beforeEach(() =>
 const users = (version: string, distribution = "otelcol-contrib") => usersOf(database.pool, { distribution, version });
 const sql = (text: string, values: unknown[] = []) => database.pool.query(text, values);
 
-test("an unreferenced release has no users", async () => {
+test("a release that nothing references is not in use", async () => {
   expect(await users("0.162.0")).toEqual([]);
 });
 
-test("a fleet uses its target or default version, in the applied snapshot only", async () => {
+test("a fleet's target or default version is in use only while its snapshot is applied", async () => {
   await insertSnapshot(database.pool);
   expect(await users("0.162.0")).toEqual([{ kind: "snapshot", what: "fleet demo" }]);
   const choice = { distribution: "otelcol-contrib", choice: { list: ["0.163.0"], default: "0.163.0" } };
@@ -41,7 +41,7 @@ test("a fleet uses its target or default version, in the applied snapshot only",
   expect(await users("0.162.0")).toEqual([]);
 });
 
-test("hosts use the release that they run or should run; after five they are only counted", async () => {
+test("a release that hosts run or should run is in use, and at most five hosts are named", async () => {
   await insertHosts(database.pool);
   expect(await users("0.161.0")).toEqual([{ kind: "installed", what: "core-1" }]);
   expect(await users("0.162.0")).toEqual([
@@ -56,7 +56,7 @@ test("hosts use the release that they run or should run; after five they are onl
   expect(await users("0.150.0", "otelcol")).toEqual([{ kind: "installed", what: "h1, h2, h3, h4, h5 and 3 more" }]);
 });
 
-test("open and finished rollouts use the rollback versions of their targets", async () => {
+test("the rollback versions of the targets of open and finished rollouts are in use", async () => {
   await insertHosts(database.pool);
   await insertRollout(database.pool);
   await sql("update agents set version = '0.170.0'; delete from wanted");
@@ -71,7 +71,7 @@ test("open and finished rollouts use the rollback versions of their targets", as
   expect(await users("0.161.0")).toEqual([{ kind: "before", what: "edge-1" }]);
 });
 
-test("a fleet in Git uses its last known good version", async () => {
+test("a fleet's last known good version is in use while the fleet is in Git", async () => {
   await insertRollout(database.pool);
   await sql("update rollouts set finished_at = now(), state = 'succeeded', version = '0.159.0'");
   await sql("update fleets set proven_version = '0.159.0'");
@@ -80,7 +80,7 @@ test("a fleet in Git uses its last known good version", async () => {
   expect(await users("0.159.0")).toEqual([{ kind: "fleet", what: "fleet demo" }]);
 });
 
-test("an open offer uses its release", async () => {
+test("a release is in use while an offer of it is open", async () => {
   const { rows } = await sql(
     `insert into artifacts (distribution, version, os, arch, file_name, source_url)
      values ('otelcol-contrib', '0.158.0', 'linux', 'amd64', 'x', 'file:///x') returning id`,
@@ -94,7 +94,7 @@ test("an open offer uses its release", async () => {
   expect(await users("0.158.0")).toEqual([]);
 });
 
-test("a pin uses its release until it expires", async () => {
+test("a pinned release is in use until the pin expires", async () => {
   await sql(
     `insert into release_pins (distribution, version, by, reason, at, until) values
        ('otelcol-contrib', '0.157.0', 'ada', 'the way back', now(), null),
@@ -106,7 +106,7 @@ test("a pin uses its release until it expires", async () => {
   expect(await users("0.155.0")).toEqual([]);
 });
 
-test("the query for all releases gives the same users", async () => {
+test("usersOfAll finds the same references as usersOf", async () => {
   await insertHosts(database.pool);
   await insertSnapshot(database.pool);
   await insertRollout(database.pool);

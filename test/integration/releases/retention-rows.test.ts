@@ -49,7 +49,7 @@ const given = (version: string, content = version, arch = "amd64") =>
   givenArtifact(database.pool, version, content, { at: START, arch });
 
 describe("a release that nothing needs", () => {
-  test("is removed keepFor after it is first found unused, with generation, outbox and audit", async () => {
+  test("is removed after being unused for keepFor, with a new generation, an outbox row and an audit entry", async () => {
     await given("0.150.0");
     const before = await readWantedSet(database.pool);
     expect(await run()).toEqual({ deleted: [], kept: 1, more: false });
@@ -66,7 +66,7 @@ describe("a release that nothing needs", () => {
       "select principal, detail->>'unneededSince' as since from audit where action = 'release.expire'",
     );
     expect(rows).toEqual([{ principal: "system", since: START.toISOString() }]);
-    // nothing is left to do, and nothing moves
+    // Another run deletes nothing and keeps the generation.
     expect(await run()).toEqual({ deleted: [], kept: 0, more: false });
     expect((await readWantedSet(database.pool)).generation).toBe(after.generation);
   });
@@ -201,16 +201,16 @@ describe("a removal is refused", () => {
     await transaction(database.pool, (tx) => pinRelease(tx, release("0.150.0"), entry, null, now));
     expect(await remove("0.150.0", generation)).toBe("needed");
     await transaction(database.pool, (tx) => unpinRelease(tx, release("0.150.0"), entry, now));
-    expect(await remove("0.150.0", generation)).toBe("needed"); // its time began anew
+    expect(await remove("0.150.0", generation)).toBe("needed"); // Unpinning restarted the retention timer.
     expect(await wanted()).toHaveLength(1);
   });
-  test("a concurrent pin waits for the removal and sees its result", async () => {
+  test("if a concurrent pin commits first; otherwise the pin finds no archives", async () => {
     const generation = await expired();
     const [removal, pin] = await Promise.all([
       remove("0.150.0", generation),
       transaction(database.pool, (tx) => pinRelease(tx, release("0.150.0"), entry, null, now)),
     ]);
-    // either the pin was first and it stays, or it was last and is told that there is nothing to keep
+    // Either the pin came first and the release stays, or the removal came first and the pin finds no archives.
     expect([removal, pin?.archives]).toEqual(removal === "deleted" ? ["deleted", 0] : ["needed", 1]);
     expect(await wanted()).toHaveLength(removal === "deleted" ? 0 : 1);
   });
@@ -228,14 +228,14 @@ test("depots pin artifacts in use and release deliberately removed ones, except 
     held: [pinned.sha256, installed.sha256].toSorted(),
     released: [],
   });
-  await insertHosts0170(); // wanted by Git alone: whoever changes Git changes it
+  await insertHosts0170(); // Depots do not pin a version that only Git references.
   await run();
   pass(31);
   expect((await run()).deleted).toEqual(["otelcol-contrib 0.140.0", "otelcol-contrib 0.141.0"]);
   const holds = await readDepotPins(database.pool);
   expect(holds.released).toEqual([removed.sha256]);
   expect(holds.held).not.toContain(onlyInGit.sha256);
-  // while it is fetched again, and fails, it stays let go
+  // The removed artifact stays unpinned while it is being fetched again.
   await database.pool.query("update artifacts set state = 'fetching' where version = '0.140.0'");
   expect((await readDepotPins(database.pool)).released).toEqual([removed.sha256]);
 });

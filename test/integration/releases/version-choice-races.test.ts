@@ -1,4 +1,4 @@
-/** Version choices while something else happens: a plan that began before, a revision that is being applied, replicas. */
+/** Version choices that race with the planner, with a revision being applied, and with each other. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { planAll } from "../../../src/activities/plan/plan-fleets.ts";
 import { transaction } from "../../../src/store/database.ts";
@@ -9,7 +9,7 @@ import { putArtifact } from "../../support/fakes/row-hosts.ts";
 
 let at: ChoiceWorld;
 beforeAll(async () => {
-  at = await createChoiceWorld(); // without a worker: each plan is this test's
+  at = await createChoiceWorld(); // No worker runs, so only the tests call the planner.
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(at.world.pool, version);
 });
 afterAll(() => at.close());
@@ -39,7 +39,7 @@ const versions = async () =>
   (await listRollouts(at.world.pool, { fleet: at.world.fleet }))
     .filter(({ kind }) => kind === "change")
     .map(({ version, state }) => [version, state]);
-/** Somebody waits for a lock with this statement. */
+/** Resolves once a query that contains `statement` is waiting for a lock. */
 const blocked = (statement: string) =>
   at.world.until(`${statement} waits`, async () => {
     const { rows } = await at.world.pool.query(
@@ -63,7 +63,7 @@ test("a plan that started before the choice leaves the fleet to the next plan", 
   expect(await versions()).toEqual([["0.162.0", "preparing"]]);
 });
 
-test("a plan of the revision before the drop plans nothing, with or without the choice that it has seen", async () => {
+test("planning an outdated snapshot starts no rollout after a newer commit has dropped the choice", async () => {
   expect((await put("0.162.0")).statusCode).toBe(200);
   const before = await snapshot();
   await at.commit(NARROW);
@@ -114,7 +114,7 @@ test("of ten concurrent choices one wins, and each is audited with its predecess
   expect(await versions()).toHaveLength(rows[0]?.version === "0.160.0" ? 0 : 1);
 });
 
-test("two plans of the same choice at once: one rollout", async () => {
+test("concurrent plans of the same choice create one rollout", async () => {
   expect((await put("0.162.0")).statusCode).toBe(200);
   await Promise.all([plan(), plan(), plan()]);
   expect(await versions()).toEqual([["0.162.0", "preparing"]]);

@@ -87,7 +87,7 @@ describe("choosing", () => {
     expect(version.find(({ step }) => step === "version_source")?.says).toEqual(
       mentioning("operator-owner", "CVE fix", "0.161.0"),
     );
-    // the first one was Git's
+    // Rollout 1 came from Git, not from a choice.
     expect(await at.world.rollout(1)).toMatchObject({ chosenBy: null });
   });
 
@@ -126,7 +126,7 @@ describe("choosing", () => {
     expect((await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "it was enough")).out).toEqual(
       mentioning("0.161.0"),
     );
-    // one step back is allowed
+    // Returning to the previous version is not a forbidden downgrade.
     expect(await at.world.state(2, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
     expect(
       (await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "again")).out.replaceAll(
@@ -143,7 +143,7 @@ describe("choosing", () => {
     ]);
   });
 
-  test("during a rollout supersedes it, and both say why", async () => {
+  test("or clearing a choice supersedes the open rollout, which records the reason", async () => {
     await twoHosts();
     await at.commit(FRAME, { policy: { waves: [{ name: "all", upTo: "100%", approval: "required" }] } });
     await at.world.state(1, "waiting_approval");
@@ -195,7 +195,7 @@ describe("an invalid choice is refused with the allowed versions, and audited", 
     return answer.json<{ detail: string }>().detail;
   };
 
-  test("outside of the range, or a pre-release [G9]", async () => {
+  test("for a version outside the range, or a pre-release [G9]", async () => {
     const detail = await refused({ version: "0.163.0", reason: "newest" }, 422, "version_not_allowed");
     expect(detail).toEqual(mentioning("0.163.0", at.world.fleet, ">=0.160.0 <0.163.0"));
     await refused({ version: "0.162.0-rc.1", reason: "newest" }, 422, "version_not_allowed");
@@ -207,7 +207,7 @@ describe("an invalid choice is refused with the allowed versions, and audited", 
     expect(said).toMatchObject({ code: 1, out: "" });
     expect(said.err).toContain("Git allows >=0.160.0 <0.163.0 (version_not_allowed");
   });
-  test("without a reason, of another fleet, malformed, or by a viewer", async () => {
+  test("for a missing reason, an unknown fleet, a malformed version or a viewer", async () => {
     await refused({ version: "0.162.0" }, 400, "reason_required");
     await refused({ version: "0.162.0", reason: "  " }, 400, "reason_required");
     expect((await send("DELETE")).json()).toMatchObject({ code: "reason_required" });
@@ -228,7 +228,7 @@ describe("an invalid choice is refused with the allowed versions, and audited", 
     const said = await at.myrctl("fleets", "versions", at.world.fleet);
     expect(said.out).toEqual(mentioning("0.161.0", `fleets/${at.world.fleet}.yaml`));
   });
-  test("a revoked release, until it is allowed again", async () => {
+  test("for a revoked release, until it is allowed again", async () => {
     const release = { distribution: "otelcol-contrib", version: "0.162.0" };
     const entry = { at: new Date().toISOString(), by: "mia", reason: "eats memory" };
     await transaction(at.world.pool, (tx) => revokeRelease(tx, release, entry, new Date()));
@@ -257,7 +257,7 @@ test("the version list marks allowed, available, default and chosen versions", a
   await at.world.state(1, "succeeded");
 });
 
-test("a chosen release cannot be deleted, and the error names its user", async () => {
+test("a chosen release cannot be deleted, and the refusal names the choice", async () => {
   await at.commit(FRAME);
   const release = { distribution: "otelcol-contrib", version: "0.162.0" };
   const users = () => usersOf(at.world.pool, release);
@@ -297,9 +297,9 @@ describe("Git narrows the range below the chosen version", () => {
       { principal: "system", outcome: "accepted", version: "0.162.0", by: "operator-owner", because, commit },
     ]);
     expect(await dropped()).toMatchObject([{ version: "0.162.0", by: "operator-owner", because }]);
-    // a host that comes now goes neither up to what Git forbids nor down
+    // A host that joins now must be neither upgraded to the forbidden version nor downgraded.
     await at.world.hosts.add("late", "0.161.0");
-    // the same again, and by the next commit: neither told nor planned anew
+    // Another commit with the same range causes no second notification and no new rollout.
     await at.commit(NARROW);
     await at.world.until("the planner has seen the commit", async () => {
       const { rows } = await at.world.pool.query(
@@ -312,7 +312,7 @@ describe("Git narrows the range below the chosen version", () => {
     expect(await dropped()).toHaveLength(1);
     expect(await told("change_held")).toMatchObject([{ n: null, because: hold?.because }]);
     expect(await at.world.hosts.versions()).toMatchObject({ "0.161.0": 1, "0.162.0": 2 });
-    // the way out: somebody chooses inside the new frame, which leaves those out that may not go
+    // Choosing a version within the new range unblocks the fleet.
     const said = await at.myrctl("fleets", "choose", at.world.fleet, "0.161.0", "--reason", "as far as it goes");
     expect(said).toMatchObject({ code: 0 });
     await at.world.state(2, "succeeded");
@@ -320,7 +320,7 @@ describe("Git narrows the range below the chosen version", () => {
     expect(await fleet()).toMatchObject({ held: null, choice: { dropped: null, chosen: { version: "0.161.0" } } });
   });
 
-  test("one step back is no forbidden downgrade: it is planned", async () => {
+  test("a return to the previous version is rolled out without allowDowngrade", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(1, "succeeded");
@@ -330,7 +330,7 @@ describe("Git narrows the range below the chosen version", () => {
     expect(await fleet()).toMatchObject({ held: null, choice: { dropped: { version: "0.162.0" } } });
   });
 
-  test("allowDowngrade ends the hold", async () => {
+  test("allowDowngrade unblocks the fleet", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(1, "succeeded");
@@ -342,7 +342,7 @@ describe("Git narrows the range below the chosen version", () => {
     expect((await fleet()).held).toBeNull();
   });
 
-  test("a rename drops it too, and the fleet under its new name is held [V36]", async () => {
+  test("a rename also drops the choice, and the renamed fleet is blocked [V36]", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(1, "succeeded");
@@ -355,7 +355,7 @@ describe("Git narrows the range below the chosen version", () => {
     expect(await at.world.hosts.versions()).toMatchObject({ "0.162.0": 2 });
   });
 
-  test("plan and preview say beforehand what would be dropped and held, and change nothing", async () => {
+  test("myrctl plan shows the choice that would be dropped and the fleet that would be blocked, and changes nothing", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(1, "succeeded");

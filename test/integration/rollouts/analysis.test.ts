@@ -94,7 +94,7 @@ describe.skipIf(!canRun)("queries (skipped without prometheus)", () => {
     ["odd[1m]", "inconclusive", "matrix"],
     ["sum(odd", "inconclusive", "parse error"],
     [`odd or odd{${FROM_BROKEN_STORE}}`, "inconclusive", "503"],
-  ])("%s is %s", async (query, outcome, cause) => {
+  ])("the result of the query %s counts as %s", async (query, outcome, cause) => {
     expect(evaluateResult("result >= 1", await ask(query))).toMatchObject({ outcome, message: mentioning(cause) });
   });
 
@@ -216,7 +216,7 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     ["its bake", "baking", [{ bake: "1h" }]],
     ["the wait for an approval", "waiting_approval", [{}, { name: "all", upTo: "100%", approval: "required" }]],
   ] as const)(
-    "a check that has passed fails later in %s, and retry reads its correction",
+    "a check that has passed can still fail during %s, and retry uses the corrected query from Git",
     async (_when, state, [first, ...rest]) => {
       const commitWith = (change: object) =>
         commit([], {
@@ -281,7 +281,7 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     await world.control("abort", { reason: "test" });
   });
 
-  test("a failed check of an empty wave rolls the next wave back, whatever its other checks say", async () => {
+  test("a failed check of an empty wave rolls the next wave back, regardless of the other checks", async () => {
     const queries = delayQueries();
     const analysis = [check("zero", { query: "vector(0)" })];
     const waves = [
@@ -296,7 +296,7 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     expect(await notified()).toContain("threshold_reached");
   });
 
-  test("a wave that is lost during a measurement repeats it and counts it once, also during a pause", async () => {
+  test("a wave workflow terminated during a measurement repeats it and counts it once, even while paused", async () => {
     const queries = delayQueries();
     await commit([check("once", { query: "vector(1)", interval: "1h" })]);
     await world.until("the first query is sent", async () => queries.count >= 1);

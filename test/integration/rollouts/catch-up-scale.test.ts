@@ -26,7 +26,7 @@ describe("a thousand hosts", () => {
   test("that reconnect within a minute are all updated in arrival order, within the limit, with small histories [V37]", async () => {
     const policy = { maxConcurrent: CAP, targetTimeout: "300s" };
     await proven(1, policy);
-    // Returning hosts have a configuration from the start. New ones would take no slot.
+    // Give the hosts a configuration from the start. Without one they would count as new and take no slot.
     const config = await one<string>("select config_hash::text from wanted where fleet = $1");
     await world.pool.query(
       `alter table agents alter remote_config_hash set default '${config}', alter remote_config_status set default 1`,
@@ -54,7 +54,7 @@ describe("a thousand hosts", () => {
   }, 900_000);
 });
 
-/** Who had a turn, how often at most, and how many were offered something before another that came earlier. */
+/** Counts the targets that got an offer, the most attempts of any target, and the targets offered out of order. */
 async function inTurn(): Promise<Record<string, number>> {
   const { rows } = await world.pool.query<Record<string, number>>(
     `with o as (select t.ord, min(f.opened_at) as at, count(distinct f.attempt)::int as tries from targets t
@@ -67,7 +67,7 @@ async function inTurn(): Promise<Record<string, number>> {
   return rows[0] ?? {};
 }
 
-/** The most events and bytes of one run. */
+/** The number of runs of a workflow, and the largest history of any run in events and in bytes. */
 async function historyOf(workflowId: string): Promise<{ runs: number; events: number; bytes: number }> {
   const most = { runs: 0, events: 0, bytes: 0 };
   for await (const { runId } of world.client.workflow.list({ query: `WorkflowId = '${workflowId}'` })) {

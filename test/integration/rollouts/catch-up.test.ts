@@ -32,7 +32,7 @@ const caught = async (host: string, fleet = world.fleet): Promise<Attempt[]> =>
       [fleet, world.hosts.find(host).uid],
     )
   ).rows;
-/** What the planner looks for once a minute, at once. */
+/** Runs the planner now, instead of waiting for its check once a minute. */
 const lookNow = (): Promise<void> => pokeReconcile(world.client, "test");
 
 async function downgrade(host: RowHost, script: Script): Promise<void> {

@@ -21,7 +21,9 @@ beforeAll(async () => {
 });
 afterAll(() => database.drop());
 
-/** Starts every workflow, then loses the last one. Each round comes a minute after the one before. */
+/**
+ * Starts every workflow, then loses the one that is checked last. Returns a function that runs a round a minute later.
+ */
 async function losingOne(count: (running: number) => Promise<number>) {
   const running = new Set<string>();
   let [asked, nowMs] = [0, 0];

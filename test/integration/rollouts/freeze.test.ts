@@ -69,7 +69,7 @@ async function withUnsentOffer(): Promise<RowHost> {
   return host;
 }
 
-test("a freeze stops a fleet created later, says why everywhere, and unfreeze needs no worker", async () => {
+test("a freeze also stops a fleet created later and is reported everywhere, and unfreeze needs no worker", async () => {
   await world.begin("new");
   await myrctl("freeze", "--reason", "incident 42");
   const host = await addHost("h0");
@@ -83,7 +83,7 @@ test("a freeze stops a fleet created later, says why everywhere, and unfreeze ne
     next: { what: mentioning("myrctl unfreeze"), at: null },
     freezes: [{ fleets: null, by: BY, reason: "incident 42", until: null }],
   });
-  // Its first configuration passes the freeze; then the host waits for its version.
+  // A host's first configuration is exempt from the freeze. The host then waits for its version.
   await expect
     .poll(() => get(`/agents/${host.uid}/explain`))
     .toMatchObject({
@@ -133,7 +133,7 @@ test("a freeze waits for an offer that is being sent, and then withdraws unsent 
   expect((await world.targets(1))[0]?.attempts).toMatchObject([{ phase: "pending" }]);
 });
 
-test("a freeze answers while a rollout's row is locked, and the rollout shows it afterwards", async () => {
+test("a freeze is accepted while a rollout's row is locked, and the rollout shows it afterwards", async () => {
   await withUnsentOffer();
   await transaction(world.pool, async (tx) => {
     await tx.query("select from rollouts where fleet = $1 and n = 1 for update", [world.fleet]);
@@ -175,7 +175,7 @@ test("a pause that waits for one delivery is not overtaken by the next", async (
 
 test("delivery checks the freeze itself, before the rollout shows it", async () => {
   const host = await withUnsentOffer();
-  /** Whether the offer may be sent and whether new ones may be opened, under a freeze and this change. Both are undone. */
+  /** Returns [offer may be sent, new offers may open] after a freeze and the SQL `change`, then rolls both back. */
   async function underFreeze(change?: string): Promise<(boolean | undefined)[]> {
     const tx = await world.pool.connect();
     try {
@@ -198,7 +198,7 @@ test("delivery checks the freeze itself, before the rollout shows it", async () 
   expect(await underFreeze("update rollouts set is_revert = true")).toEqual([true, true]);
 });
 
-test("a host finishes what it has begun, and a rollback passes", async () => {
+test("a freeze lets a started update finish, and does not stop a rollback", async () => {
   const [canary, other] = [await addHost("h0"), await addHost("h1")];
   for (const host of [canary, other]) host.script = { stopsAt: "downloading" };
   await at.commit(NEW, { policy: { maxConcurrent: 1 } });
@@ -214,7 +214,7 @@ test("a host finishes what it has begun, and a rollback passes", async () => {
   expect(packagesSent(begun === canary ? other : canary)).toBe(0);
 });
 
-test("catch-up waits, and continues when the freeze expires", async () => {
+test("catch-up waits during a freeze, and continues when it expires", async () => {
   await addHost("h0");
   await at.commit(NEW);
   await world.state(1, "succeeded");
@@ -229,7 +229,7 @@ test("catch-up waits, and continues when the freeze expires", async () => {
   expect(await latestNotification("freeze_ended")).toEqual({ fleet: world.fleet, by: null, reason: "maintenance" });
 });
 
-test("a policy's period stops a running rollout, and only a commit ends it early", async () => {
+test("a policy's freeze period stops a running rollout, and only a commit ends it early", async () => {
   const today = Date.now();
   const day = (offset: number): string => new Date(today + offset * 86_400_000).toISOString().slice(0, 10);
   const period = (from: number, to: number) => ({
@@ -274,7 +274,7 @@ test("a renamed fleet stays frozen, and unfreezing the new name lifts the old on
   expect(await get("/freezes")).toEqual({ items: [] });
 });
 
-test("freezes add up, repeat safely, and are lifted one scope at a time", async () => {
+test("freezes can overlap, are idempotent, and are lifted one scope at a time", async () => {
   await at.commit({ target: "0.160.0" });
   const body = { fleet: world.fleet, reason: "incident 42" };
   const key = { "idempotency-key": "first" };

@@ -44,7 +44,7 @@ async function returning(pool: Pool): Promise<string[]> {
   return (await pool.query<{ host: string }>(sql)).rows.map(({ host }) => host);
 }
 
-test("the first transaction stores only the hosts that return first, and counts the others as updated", () =>
+test("the first transaction stores only the hosts that roll back first, and counts the others as updated", () =>
   withRollback(database.pool, async (pool) => {
     await send(pool, "rollback");
     expect(await shown(pool)).toMatchObject({
@@ -60,7 +60,7 @@ test("the first transaction stores only the hosts that return first, and counts 
 test.each([
   ["the worker", (pool: Pool) => continueRollback(pool, NAME, new Date())],
   ["the API without a worker", (pool: Pool) => completeRollback(pool, NAME, () => new Date())],
-])("%s adds exactly the other hosts of the preview", (_who, proceed) =>
+])("%s adds exactly the remaining hosts of the rollback preview", (_who, proceed) =>
   withRollback(database.pool, async (pool) => {
     const { returns } = await readReturns(pool, await shown(pool), await readUndone(pool, NAME));
     await send(pool, "rollback");

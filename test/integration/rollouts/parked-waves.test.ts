@@ -1,4 +1,4 @@
-/** A wave that only waits holds no activity, and still reacts to controls, hosts, depots and time. */
+/** A parked wave runs no activity while it waits, and still reacts to controls, hosts, depots and time. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { keepWakingWaves } from "../../../src/activities/rollout/parked-waves.ts";
 import { agentChangePayloads } from "../../../src/domain/agents/agent-change.ts";
@@ -35,7 +35,7 @@ function startWaking(): void {
   stopWaking = keepWakingWaves({ ...world, log: SILENT, now, minCopies: 1, timings: QUICK_TIMINGS });
 }
 
-/** Its first wave has a row and sleeps: no activity or workflow task is open. */
+/** Waits until the first wave is in `parked_waves` and has no pending activity or workflow task. */
 const parked = (): Promise<true> =>
   world.until("the wave is parked", async () => {
     const id = WORKFLOW_IDS.wave(world.fleet, 1, 0);
@@ -105,7 +105,7 @@ test("a bake ends on its timer, without any signal", async () => {
   expect(Number(rest?.startedAt) - Number(canary?.startedAt)).toBeGreaterThanOrEqual(2_000);
 });
 
-test("a wave is woken when our clock has reached its deadline, whatever Temporal's clock says", async () => {
+test("a wave is woken when the server's clock reaches its deadline, even if Temporal's clock has not", async () => {
   await bake("24h");
   await parked();
   await world.pool.query("update waves set bake_until = now() where fleet = $1 and n = 1 and k = 0", [world.fleet]);

@@ -1,4 +1,4 @@
-/** The incremental planner plans only what a change concerns, and leaves nothing that a plan of all fleets would write. */
+/** The incremental planner plans only the fleets that a change affects, with the same result as a full plan. */
 import { randomBytes, randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createPlanner, type Planner } from "../../../src/activities/plan/plan-changes.ts";
@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => database.drop());
 
-/** Two fleets of two hosts, which run what Git says. */
+/** Each test starts with two fleets of two hosts each, all in the desired state. */
 beforeEach(async () => {
   tests += 1;
   [a, b] = [`a${tests}`, `b${tests}`];
@@ -55,13 +55,13 @@ async function addHost(db: Db, name: string, fleet: string): Promise<void> {
   );
 }
 
-/** `version` is that of the first fleet. */
+/** Applies a snapshot with fleet `a` on `version` and fleet `b` on `OLD`. */
 async function commit(version: string): Promise<void> {
   const other = objectsFor(b, OLD, {}, {}, {}).filter(({ kind }) => kind === "Fleet");
   await applySnapshot(pool, randomBytes(20).toString("hex"), [...objectsFor(a, version, {}, {}, {}), ...other]);
 }
 
-/** The fleets that it planned; null: all. */
+/** Runs the planner. Returns the fleets that it planned, or null if it planned all of them. */
 async function plan(): Promise<string[] | null> {
   const planned = await planner.plan(() => undefined);
   ({ revision } = planned);
@@ -105,7 +105,7 @@ test.each<Case>([
     "a",
   ],
   ["a changed fleet row", () => pool.query("update fleets set baseline = null where name = $1", [b]), false, "b"],
-])("%s", async (_what, change, isUrgent, fleets) => {
+])("after %s, only the affected fleets are planned", async (_what, change, isUrgent, fleets) => {
   await change();
   expect(await planner.isDue(revision)).toBe(isUrgent);
   expect(await plan()).toEqual([a, b].filter((name) => fleets.includes(name.charAt(0))));
@@ -164,7 +164,7 @@ test("reports of a rollout's hosts are batched, unless a host leaves its fleet",
   expect(await openAttempts()).toEqual([`${a} 1 a-1`]);
 });
 
-test("a refusal that expires is tried again without any write", async () => {
+test("a refused host is retried when the refusal expires, with no database change to trigger it", async () => {
   await set("a-1", "version = '0.159.0'");
   await settle();
   await pool.query(
@@ -180,7 +180,7 @@ test("a refusal that expires is tried again without any write", async () => {
 test.each([
   ["the periodic pass", () => (nowMs += FULL_PASS_MS)],
   ["a new process", () => (planner = createPlanner({ pool, now: () => new Date(nowMs) }))],
-])("%s finds a change that left no mark", async (_what, pass) => {
+])("%s finds a change that left no row in plan_marks", async (_what, pass) => {
   await set("a-1", "version = '0.159.0'");
   await pool.query("delete from plan_marks");
   expect(await plan()).toEqual([]);
@@ -189,7 +189,7 @@ test.each([
   expect(await openAttempts()).toEqual([`${a} 0 a-1`]);
 });
 
-test("marks that no planner takes are replaced by one for all fleets", async () => {
+test("a backlog of plan marks is replaced by one mark for all fleets", async () => {
   await set("a-1", "version = '0.159.0'");
   await pool.query("alter table plan_marks alter id restart with 1000000");
   await set("b-1", "version = '0.159.0'");
@@ -200,7 +200,7 @@ test("marks that no planner takes are replaced by one for all fleets", async () 
   expect(await plan()).toBeNull();
 });
 
-test("a host that cannot leave its rollout breaks both fleets, and the retry moves it", async () => {
+test("an error while moving a host marks both fleets as broken, and a later plan moves the host", async () => {
   await commit(NEW);
   await settle();
   await pool.query(`

@@ -44,7 +44,9 @@ beforeEach(async () => {
 
 const addHost = (name: string, fleet: string) => world.hosts.add(name, "0.160.0", { attributes: { test: fleet } });
 
-/** `soak` null: production follows no fleet. `sizes`: a setting of staging and of production. */
+/**
+ * If `soak` is null, production follows no fleet. `sizes` are an exporter setting's values in [staging, production].
+ */
 type Repository = { version?: string | object; soak?: string | null; sizes?: [number, number]; policy?: object };
 function filesOf({ version = "0.160.0", soak = "1d", sizes = [1, 1], policy = {} }: Repository) {
   const fleet = (name: string, size: number, more: object): string => {
@@ -125,7 +127,7 @@ test("production starts after the soak, and a rollback of staging holds it betwe
   expect((await world.control("retry")).answer.state).toBe("paused");
 });
 
-test("the wait is shown, reaches no host, restarts with a crash, and only promote skips it, once", async () => {
+test("a soak is shown, lets no change reach a host, restarts if a leader's collector restarts, and only promote skips it, once", async () => {
   const change: Repository = { version: "0.161.0", sizes: [2, 2] };
   const plan = planPreview.parse((await post("/gitops/preview", { files: filesOf(change) })).json());
   const [planned, leader] = [production, staging].map((name) => plan.fleets.find(({ fleet }) => fleet === name));
@@ -204,7 +206,7 @@ test("a chosen version waits until staging has it too", async () => {
   expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
 });
 
-test("the retry of a rollout from before `follows` is held from its first moment", async () => {
+test("a rollout created before `follows` was set is held as soon as it is retried", async () => {
   const change = { version: "0.161.0", policy: { waves: [{ name: "all", upTo: "100%", approval: "required" }] } };
   await commit({ ...change, soak: null });
   await world.state(1, "waiting_approval");
@@ -216,7 +218,7 @@ test("the retry of a rollout from before `follows` is held from its first moment
   await reaches(1, "soaking");
 });
 
-test("a leader's host that goes offline or quiet after its update stops the soak", async () => {
+test("a leader's host that goes offline or stops sending after its update stops the soak", async () => {
   const { uid } = await addHost("s1", staging);
   await world.until(
     "it is configured",

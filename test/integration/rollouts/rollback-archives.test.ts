@@ -19,7 +19,7 @@ import { applySnapshot, objectsFor } from "../../support/worlds/rollout-world.ts
 let world: ArtifactWorld;
 let hosts: RowHosts;
 let mirror: Server;
-/** By version: the mirror's answer waits for this status. */
+/** The HTTP status that the mirror returns for each version. The response waits until the promise resolves. */
 const statuses = new Map<string, Promise<number>>();
 /** The engine's clock stands still while this is set. */
 let stoppedMs: number | undefined;
@@ -49,7 +49,7 @@ afterAll(async () => {
 const objectsOf = (fleet: string) =>
   objectsFor(fleet, "0.161.0", { waves: [{ name: "all", upTo: "100%" }], targetTimeout: "300s" }, {}, {});
 
-/** One host on each version, named after it. */
+/** Starts a rollout of 0.161.0 to one host on each of `versions`. Each host is named after its version. */
 async function rollOut(fleet: string, versions: string[]): Promise<void> {
   await hosts.reset(fleet);
   for (const version of versions) await hosts.add(version, version);
@@ -57,7 +57,7 @@ async function rollOut(fleet: string, versions: string[]): Promise<void> {
   await applySnapshot(world.pool, randomBytes(20).toString("hex"), objectsOf(fleet));
   await pokeReconcile(world.client, "commit");
 }
-/** Returns the function that lets the mirror answer. */
+/** Publishes a version whose download hangs until the returned function is called with an HTTP status. */
 async function publishHanging(version: string): Promise<(status: number) => void> {
   await world.publish(version);
   const { promise, resolve } = Promise.withResolvers<number>();

@@ -43,7 +43,7 @@ const status = async (suffix = ""): Promise<WorkflowExecutionStatusName | "GONE"
     throw error;
   }
 };
-/** What retention does to a closed history, at once. The server takes its time for it. */
+/** Deletes the closed workflow's history, as Temporal's retention would, and waits for the asynchronous deletion. */
 const expire = async (): Promise<void> => {
   await world.until("its workflow is closed", async () => (await status()) !== "RUNNING");
   const { workflowId, runId } = await workflow().describe();
@@ -103,7 +103,7 @@ describe("after its history has expired", () => {
   });
 });
 
-test("a token acts for its owner: two tokens of one person are one person [V22]", async () => {
+test("two tokens of the same owner count as one approver [V22]", async () => {
   await plan("two_person", 2);
   await world.state(1, "waiting_approval");
   const token = async (name: string, owner: string): Promise<{ authorization: string }> => {
@@ -124,7 +124,7 @@ test("a token acts for its owner: two tokens of one person are one person [V22]"
   await world.state(1, "succeeded");
 });
 
-describe("stopped in Temporal", () => {
+describe("a workflow that is stopped in Temporal", () => {
   test("cancelling the workflow aborts the rollout: offers are withdrawn, nothing is offered later, and it is audited [V34]", async () => {
     for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
     for (const host of world.hosts.list) host.script = { stopsAt: "downloading" };
@@ -149,7 +149,7 @@ describe("stopped in Temporal", () => {
     expect((await world.pool.query("select held from fleets where name = $1", [world.fleet])).rows[0]).toMatchObject({
       held: { n: 1 },
     });
-    // The planner looks once more, and leaves it as it is.
+    // Wake the planner, which must not restart the aborted rollout.
     const before = world.hosts.sent.length;
     await world.client.workflow.getHandle("reconcile").signal("poke", { cause: "test" });
     await world.control("retry");
@@ -180,7 +180,7 @@ describe("stopped in Temporal", () => {
     await world.until("it has come", async () => (await world.rollout(0)).counts.succeeded >= 1);
   });
 
-  test("a wave that is terminated runs again from its rows, and no host gets two offers [V18]", async () => {
+  test("a terminated wave restarts from the database, and no host gets two offers [V18]", async () => {
     for (const name of ["h0", "h1"]) await world.hosts.add(name);
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
     await world.commit("0.161.0", { targetTimeout: "120s" });

@@ -1,4 +1,4 @@
-/** A watcher reads the hosts that notifications name, and a lost notification only delays. */
+/** A wave's watcher rereads the hosts named in notifications. A lost notification only delays that read. */
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createAgendas } from "../../../src/activities/rollout/agendas.ts";
@@ -70,7 +70,7 @@ test("a report that was not notified is found by the sweep, after a reconnect, a
   }
 });
 
-test("a host that has reported the stop of its supervisor is not withdrawn, although its phase lags", async () => {
+test("an offer is not withdrawn once the updater reports installing, even if the stored phase is still downloading", async () => {
   const { pool } = database;
   const nanos = `${nowMs}000000`;
   const report = { version: "0.162.0", status: "installing", startNanos: nanos, statusNanos: nanos, steps: [] };
@@ -86,7 +86,7 @@ test("a host that has reported the stop of its supervisor is not withdrawn, alth
   ]);
 });
 
-test("a watcher takes the next hosts itself, but leaves that to the workflow when it is retried", async () => {
+test("the watcher fills free slots itself, but a retried watcher activity leaves that to the workflow", async () => {
   const { pool } = database;
   const deps = { pool, listener: { on: () => () => undefined }, now: () => new Date((nowMs += 100)) };
   const activities = createTargetActivities(deps as unknown as RolloutDeps);

@@ -21,10 +21,10 @@ let api: TestApi;
 let token: string;
 let folder: string;
 const running: Simulation[] = [];
-/** Downloads wait for this. */
+/** Archive downloads hang until this promise resolves. */
 let downloadBarrier: Promise<void> = Promise.resolve();
 
-/** The digest of a test's artifact is that of its version. */
+/** Serves the version string as the archive, because a test artifact's digest is the hash of its version. */
 const serveArchive: RequestListener = ({ url = "" }, response) =>
   void downloadBarrier.then(() => response.end(/_([\d.]+)_linux/.exec(url)?.[1]));
 beforeAll(async () => {
@@ -53,7 +53,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** The database itself writes down what leaves, and what the host had reported by then. */
+/** Installs a trigger that records each sent offer, with the state that the host had reported at that moment. */
 async function recordSendings(): Promise<void> {
   await world.pool.query(`
     create table sendings (id bigint generated always as identity, host text, kind text, version text, config bytea,
@@ -85,7 +85,7 @@ const sendingsTo = async (host: string): Promise<Sending[]> =>
     )
   ).rows;
 
-/** Groups as a scenario says them; every host carries the label of the test's fleet. Resolves when all have connected. */
+/** Simulates these scenario groups in the test's fleet. Resolves when all hosts have connected. */
 async function simulate(groups: Record<string, unknown>[]): Promise<Simulation> {
   const common = { step: "20ms", download: "hash", attributes: { test: world.fleet } };
   const text = JSON.stringify({ seed: 1, groups: groups.map((group) => ({ ...common, ...group })) });
@@ -115,7 +115,7 @@ const configured = (hosts: number) =>
     );
     return rows[0]?.n === hosts;
   });
-/** Nothing is under way, also no health wait of a first configuration. */
+/** Waits until the fleet has no open attempt, including the health wait of a first configuration. */
 const settled = () =>
   world.until("no attempt is open", async () => {
     const { rowCount } = await world.pool.query("select from attempts where fleet = $1 and finished_at is null", [
@@ -135,7 +135,7 @@ async function myrctl(line: string): Promise<string> {
 }
 
 describe("one commit that changes version and configuration", () => {
-  test("goes up with the package first and down with the configuration first, once for each host", async () => {
+  test("sends the package first on an upgrade and the configuration first on a downgrade, once per host", async () => {
     const simulation = await simulate([{ name: "pair", hosts: 3, version: "0.160.0" }]);
     const names = ["pair-0001", "pair-0002", "pair-0003"];
     await world.commit("0.160.0", {}, {}, { verbosity: "basic" });
@@ -170,7 +170,7 @@ describe("one commit that changes version and configuration", () => {
       expect(down).toMatchObject({ kind: "package", version: "0.160.0", reportedVersion: "0.161.0" });
       expect([down?.reportedConfig, down?.status]).toEqual([before, APPLIED]);
     }
-    // what the hosts say of themselves
+    // Cross-check with the simulator's own records.
     for (const { collector, attempts } of simulation.account()) {
       expect(collector).toMatchObject({ version: "0.160.0", config: { hash: before, status: "applied" } });
       expect(attempts).toMatchObject({ begun: 2, succeeded: 2, failed: 0, rolledBack: 0 });
@@ -179,7 +179,7 @@ describe("one commit that changes version and configuration", () => {
 });
 
 describe("configuration handover", () => {
-  /** One host on 0.160.0 with a configuration; then a commit changes both. */
+  /** Configures one host on 0.160.0, then commits a change of both its version and its configuration. */
   async function changeBoth(host: Record<string, unknown>, policy: Record<string, unknown> = {}) {
     const simulation = await simulate([{ name: "pair", hosts: 1, configHandover: true, ...host }]);
     await world.commit("0.160.0", {}, {}, { verbosity: "basic" });
@@ -201,7 +201,7 @@ describe("configuration handover", () => {
   const reaches = (phase: string) =>
     world.until(`the host is in ${phase}`, async () => (await phases(1)).get("pair-0001") === phase);
 
-  test("an upgrade and its rollback each carry their configuration, and a pause does not stop between the parts", async () => {
+  test("an upgrade and its rollback each carry their configuration, and a pause does not separate the two", async () => {
     const baking = { waves: [{ name: "all", upTo: "100%", bake: "10m" }] };
     const paused = Promise.withResolvers<void>();
     downloadBarrier = paused.promise;
@@ -222,14 +222,14 @@ describe("configuration handover", () => {
     ]);
   });
 
-  test("after the updater's rollback the old pair remains, and the supervisor was sent nothing", async () => {
+  test("after the updater's rollback the old version and configuration remain, and the supervisor was sent nothing", async () => {
     const { old, next, runs, sent } = await changeBoth({ faults: [{ kind: "rolled_back" }] });
     await reaches("rolled_back");
     expect(runs()).toEqual(["0.160.0", old, "applied"]);
     expect(await sent()).toEqual([["package", "0.161.0", next]]);
   });
 
-  test("a pair that fails the health wait is reverted as a pair", async () => {
+  test("a failed health wait reverts the version and the configuration together", async () => {
     const faults = [{ kind: "unhealthy", version: "0.161.0" }];
     const { old, next, runs, sent } = await changeBoth({ faults });
     await reaches("health_wait");
@@ -320,14 +320,14 @@ describe("explaining a host's state", () => {
     });
     expect(await myrctl("fleets list")).toMatch(/\b1 .*downgrade_not_allowed/);
 
-    // waves pass over what cannot be offered; the last one names it
+    // Earlier waves skip a host that cannot get an offer. The last wave cancels it and records the reason.
     await myrctl(`rollouts approve ${world.fleet}/1`);
     await world.state(1, "succeeded");
     expect(await myrctl(`rollouts targets ${world.fleet}/1`)).toMatch(/alien-0001 .*cancelled .*otelcol/);
     expect(await myrctl("explain agent alien-0001")).toMatch(/0\.161\.0.*otelcol-contrib.*Action: +/s);
   });
 
-  test("waiting for a window names when it opens; held names the rollout, who ended it and what to do", async () => {
+  test("names when the next window opens, and for a blocked fleet the rollout, who ended it and what to do", async () => {
     await simulate([{ name: "host", hosts: 1 }]);
     await world.commit("0.160.0", {}, {}, { verbosity: "basic" });
     await configured(1);

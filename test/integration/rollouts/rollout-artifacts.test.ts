@@ -1,6 +1,6 @@
 /**
- * How a rollout waits for replication, with real depots: too few of them, or none that has the archive. The rollout says
- * why it waits, and resumes automatically.
+ * How a rollout waits for replication, with real depots: too few of them, or none that has the archive. The rollout
+ * reports why it waits, and resumes automatically.
  */
 import { randomBytes, randomUUID } from "node:crypto";
 import { rename, rm } from "node:fs/promises";
@@ -35,7 +35,10 @@ afterEach(async () => {
   await world.close();
 });
 
-/** So many depots; hosts on 0.160.0, and 0.161.0 on the mirror. With enough copies the control plane keeps none itself. */
+/**
+ * Starts `depots` depots and `count` hosts on 0.160.0, and publishes 0.161.0 on the mirror. The worker deletes its
+ * staged copy once `minCopies` depots have the archive.
+ */
 async function given(depots: number, count: number, minCopies = 1): Promise<void> {
   world = await createArtifactWorld({ depots, minCopies, rollouts: true });
   hosts = await createRowHosts(world.url, world.pool);
@@ -63,7 +66,7 @@ async function control(name: "approve" | "abort", reason?: string): Promise<void
   const controls = createRolloutControls({ pool, client, now: () => new Date(), deadlineMs: 60_000 });
   await controls.control(FLEET, 1, name, reason === undefined ? {} : { reason }, "ada", randomUUID());
 }
-/** Replication looks now, and not at its next watchdog. */
+/** Wakes the replication workflow, instead of waiting for its watchdog timer. */
 const look = (): Promise<void> =>
   world.client.workflow.getHandle(WORKFLOW_IDS.artifactReplication).signal(poke, { cause: "test" });
 const silent = (depot: number): Promise<unknown> =>
@@ -78,7 +81,7 @@ const released = (): Promise<unknown> =>
 const sent = (): string[] => hosts.sent.filter(({ kind }) => kind === "package").map(({ host }) => host);
 const told = async (kind: string): Promise<number> =>
   (await world.pool.query("select from notifications where kind = $1", [kind])).rowCount ?? 0;
-/** What an operator reads of each host that waits. */
+/** The explanation that an operator sees for each pending target. */
 async function explained(): Promise<{ what: string; next: string | undefined }[]> {
   const it = await getRollout(world.pool, FLEET, 1);
   if (it === undefined) return [];
@@ -88,7 +91,7 @@ async function explained(): Promise<{ what: string; next: string | undefined }[]
     return { what, next: next?.what };
   });
 }
-/** In the middle of the second wave: the canary has succeeded, one host installs, the others wait. */
+/** Runs a rollout until the canary has succeeded and one host of the second wave is installing. Returns that host. */
 async function inTheMiddle(releases = true): Promise<string> {
   for (const host of hosts.list) host.script = { stopsAt: "installing" };
   await commit({ ...CANARY, maxConcurrent: 1 });
@@ -138,7 +141,7 @@ test("with too few depots a rollout continues, shows degraded with copy counts, 
   expect(await told("artifact_degraded")).toBe(1);
 });
 
-test("a depot that does not answer blocks no wave; when none answers the next wave waits, and starts when one is back [V39]", async () => {
+test("while all depots are unreachable the next wave waits, and it starts when one of them is back [V39]", async () => {
   await given(2, 3);
   await commit(GATED);
   await inState("waiting_approval");

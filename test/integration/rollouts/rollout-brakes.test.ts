@@ -24,7 +24,7 @@ const number = async (sql: string): Promise<number> =>
   (await world.pool.query<{ n: number }>(`select coalesce((${sql})::int, 0) as n`, [world.fleet])).rows[0]?.n ?? 0;
 const isPast = async (sql: string): Promise<boolean> => (await number(`select count(*) ${sql}`)) > 0;
 
-test("a revert is the emergency brake in the middle of a wave: no forward offer follows, and the fleet goes back [V2]", async () => {
+test("a revert in the middle of a wave stops all forward offers and returns the fleet to the old version [V2]", async () => {
   await addHosts(12);
   const back = { version: { target: "0.160.0", allowDowngrade: true } };
   await world.commit("0.160.0", {}, back);
@@ -34,7 +34,7 @@ test("a revert is the emergency brake in the middle of a wave: no forward offer 
   await world.until("it is in the middle of its wave", () =>
     isPast("from attempts where fleet = $1 and n = 1 and phase = 'succeeded' having count(*) >= 3"),
   );
-  // From now on nobody finishes: what is in flight when the brake is pulled stays there.
+  // From here on hosts hang while installing, so they are still in flight when the revert arrives.
   for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
   await world.until("three are stuck", () =>
     isPast("from attempts where fleet = $1 and n = 1 and phase = 'installing' having count(*) = 3"),
@@ -67,7 +67,7 @@ test("an abort stored during a Temporal outage ends a waiting rollout without a 
   expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toEqual([]);
 });
 
-test("hosts that fail at the same moment, over the threshold: one pause, and one entry in the audit log [V15]", async () => {
+test("simultaneous failures over the threshold cause one pause and one audit entry [V15]", async () => {
   await addHosts(6);
   for (const host of world.hosts.list) host.script = { stopsAt: "health_check" };
   await world.commit("0.161.0", { failureThreshold: { rollout: 1 } });

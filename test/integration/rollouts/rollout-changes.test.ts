@@ -1,4 +1,4 @@
-/** What a rollout changes, read through the API from rollouts that the real planner and workflows run. */
+/** The API's summary of what a rollout changes, tested with the real planner and workflows. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -55,7 +55,7 @@ const GATED = {
     { name: "rest", upTo: "100%", approval: "required" },
   ],
 };
-/** Every host gets a configuration of its own. */
+/** Exporter settings that include the host name, so that each host's rendered configuration is different. */
 const exporter = (verbosity: string, password: string) => ({ host: "{{ agent.hostName }}", password, verbosity });
 
 async function configure(hosts: Record<string, string>): Promise<void> {

@@ -1,4 +1,4 @@
-/** Configurations that a host cannot run or does not take, in rollouts and outside of them. */
+/** Configurations that a host cannot run or rejects, both in and outside rollouts. */
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { BASE_CONFIG } from "../../../src/domain/agents/base-config.ts";
@@ -19,7 +19,7 @@ beforeEach(() => world.begin());
 
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
 
-/** The host's build, of which the server knows that it has these components. */
+/** Records that the host's collector build has exactly these components. */
 async function build(name: string, names: string[]): Promise<void> {
   const hash = sha256(names.join());
   await world.pool.query(
@@ -46,7 +46,7 @@ const attemptsOf = async (name: string) =>
   ).rows;
 
 describe("a build that lacks components", () => {
-  test("is cancelled as incompatible in a rollout; the others go on", async () => {
+  test("is cancelled as incompatible in a rollout, while the other hosts are updated", async () => {
     await world.hosts.add("a", "0.161.0");
     await world.hosts.add("b", "0.161.0");
     await world.commit("0.161.0");
@@ -103,7 +103,7 @@ describe("a configuration that is refused outside a rollout", () => {
     expect(tried.map(({ phase }) => phase)).toEqual(["rolled_back"]);
   });
 
-  test("is replaced by the base configuration where there is none", async () => {
+  test("is replaced by the base configuration if there is no previous one", async () => {
     const { uid } = await world.hosts.add("a", "0.161.0");
     world.hosts.script("a", "fails_once");
     await world.commit("0.161.0");

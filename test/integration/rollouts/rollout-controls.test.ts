@@ -25,7 +25,7 @@ const TWO_WAVES = {
 type By = "api" | "signal";
 type Input = { reason?: string; wave?: string };
 
-/** The same control by both ways: the API, and a raw signal as `temporal workflow signal` sends it. */
+/** The two ways to send a control: the API, and a raw signal like that of `temporal workflow signal`. */
 const send: Record<By, (control: Control, input?: Input, n?: number) => Promise<unknown>> = {
   api: (control, input, n) => world.control(control, input, n),
   signal: (control, input, n) => world.signal(control, { by: "ops@example.org", ...input }, n),
@@ -84,7 +84,7 @@ describe.each(["api", "signal"] as const)("every control by %s [V19]", (by) => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
   });
 
-  test("abort while paused ends it, its workflow is closed, and nothing is offered later [V13][F5]", async () => {
+  test("abort ends a paused rollout and closes its workflow, and nothing is offered later [V13][F5]", async () => {
     await addHosts(3);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");
@@ -102,7 +102,7 @@ describe.each(["api", "signal"] as const)("every control by %s [V19]", (by) => {
     await addHosts(2);
     for (const host of world.hosts.list) host.script = "fails";
     await world.commit("0.161.0", { ...TWO_WAVES, failureThreshold: { wave: 0 } });
-    // Its first configuration is refused by these hosts too: only the rollout is looked at here.
+    // These hosts also reject their first configuration. This test checks only the rollout.
     await world.state(1, "paused");
     for (const host of world.hosts.list) host.script = "ok";
     await send[by]("retry");
@@ -152,7 +152,7 @@ describe("refusals", () => {
     await expect(world.control("pause", {}, 7)).rejects.toMatchObject({ status: 404 });
   });
 
-  test("abort and rollback need a reason; a wave that does not wait is a conflict", async () => {
+  test("abort and rollback need a reason; approving a wave that is not waiting is a conflict", async () => {
     await addHosts(2);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");
@@ -168,7 +168,7 @@ describe("refusals", () => {
     expect((await world.rollout(1)).state).toBe("waiting_approval");
   });
 
-  test("the same key takes effect once, and a control that changes nothing says so [V20]", async () => {
+  test("a control repeated with the same idempotency key takes effect once and gets the same answer [V20]", async () => {
     await addHosts(2);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");

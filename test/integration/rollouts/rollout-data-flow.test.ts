@@ -29,7 +29,10 @@ const dataFlow = { window: "3s", maxWait: "10m" };
 let world: World;
 type Collector = { host: RowHost; traffic: Traffic; runs: string };
 let collectors: Collector[];
-/** What the new version, or else `version`, does, and whether hosts report at all. `firstPasses`: see `filtered`. */
+/**
+ * `fault` affects hosts that run `version` (default: `NEW`). `isSilent` stops all reports. See `filtered` for
+ * `firstPasses` and `first`.
+ */
 let scene: { fault?: FlowFault; version?: string; isSilent?: boolean; firstPasses?: number; first?: RowHost };
 let reporting: Promise<void>;
 let timer: NodeJS.Timeout;
@@ -65,14 +68,14 @@ async function report(atMs: number, which = collectors): Promise<void> {
   await storeFlowReports(world.pool, reports);
 }
 
-/** The first host that runs the new version sends only this share of its items. */
+/** Makes the first host on the new version send only the fraction `scene.firstPasses` of its items. */
 function filtered({ host }: Collector, sample: FlowSample): FlowSample {
   if (host.version === NEW) scene.first ??= host;
   const passes = host === scene.first && host.version === NEW ? (scene.firstPasses ?? 1) : 1;
   return { ...sample, exporters: sample.exporters.map((it) => ({ ...it, sent: Math.round(it.sent * passes) })) };
 }
 
-/** Hosts that have reported for three minutes, in a fleet whose configuration is applied. */
+/** Adds hosts in the last known good state, each with three minutes of past data flow reports. */
 async function addHosts(count: number, stream: Partial<TrafficSpec> = {}): Promise<void> {
   const hosts = await world.hosts.addMany("h", count);
   await world.commit(OLD);
@@ -109,7 +112,7 @@ const checkHasBegun = () =>
   world.until("the check has begun", async () => (await world.targets(1)).some(({ flow }) => Boolean(flow?.says)));
 const about = (rate: number): unknown => expect.toSatisfy((value: number) => Math.abs(value - rate) <= rate * 0.15);
 
-/** What `read` would find after `change`, which is rolled back. */
+/** Runs the SQL `change` and then `read` in one transaction, and rolls it back. */
 async function supposing<T>(change: string, values: unknown[], read: (tx: Db) => Promise<T>): Promise<T> {
   const tx = await world.pool.connect();
   try {
@@ -239,7 +242,7 @@ test("an outage during the wait for an approval holds the approved wave until it
   await world.state(1, "succeeded");
 });
 
-test("metrics that vanish hold the rollout although it may continue without evidence", async () => {
+test("metrics that disappear after the update hold the rollout, even with onNoEvidence: continue", async () => {
   await addHosts(2);
   scene.isSilent = true;
   await world.commit(NEW, {
@@ -253,7 +256,7 @@ test("metrics that vanish hold the rollout although it may continue without evid
   await world.control("abort", { reason: "done" });
 });
 
-test("the control group prefers hosts with the same exporter", async () => {
+test("hosts with the same exporter are preferred as comparison hosts", async () => {
   await addHosts(3);
   await world.commit(NEW, { waves: [{ ...CANARY, approval: "required" }], dataFlow });
   await world.state(1, "waiting_approval");
@@ -275,7 +278,7 @@ test("the control group prefers hosts with the same exporter", async () => {
   await world.control("abort", { reason: "done" });
 });
 
-test("hosts without metrics hold each wave until a person gives a reason", async () => {
+test("hosts without metrics hold each wave until an operator resumes with a reason", async () => {
   await world.hosts.addMany("h", 2);
   await world.commit(NEW, { waves: [CANARY], dataFlow });
   await held("data_flow");
@@ -302,7 +305,7 @@ test("a health wait lasts until the verdict, but a rollback does not wait for it
   expect(versions()).toEqual([OLD, OLD]);
 });
 
-test("a rollout that has failed is retried with the drop that Git declares by now", async () => {
+test("the retry of a failed rollout uses the expected drop that was since declared in Git", async () => {
   await addHosts(1);
   scene.fault = "filter_drops_all";
   await world.commit(NEW, { dataFlow });
@@ -411,7 +414,7 @@ test("a host that regresses in a successor returns to the last known good config
   expect(await config()).toEqual(good);
 });
 
-test("a superseded wave that an outage held rests while it waits for its hosts in flight", async () => {
+test("a superseded wave that was held by an outage does not poll while it waits for its hosts in flight", async () => {
   await addHosts(3);
   await setBackendDown(true);
   await world.commit(NEW, { waves: [{ ...CANARY, upTo: 2, approval: "required" }], dataFlow });

@@ -52,7 +52,7 @@ test("after a worker is killed mid-wave, controls work without it and the same r
     );
     return rows[0]?.n === 3;
   });
-  // Not `killWorker`: this test waits for the timeouts of production.
+  // Avoid `killWorker` here: this test must wait for the real activity timeouts.
   worker.kill("SIGKILL");
 
   const impatient = createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 1_000 });
@@ -64,7 +64,7 @@ test("after a worker is killed mid-wave, controls work without it and the same r
     code: "control_unanswered",
   });
 
-  // The hosts finish while nobody looks.
+  // The hosts finish while no worker is running.
   for (const host of world.hosts.list) host.script = "ok";
   for (const host of new Set(packagesSent())) await world.hosts.kick(host);
   const sentBefore = new Set(packagesSent());
@@ -72,7 +72,7 @@ test("after a worker is killed mid-wave, controls work without it and the same r
 
   worker = await world.spawnWorker();
   await world.until("those in flight are counted", async () => (await world.rollout(1)).counts.succeeded === 3);
-  // A refused answer may still have been applied when the worker came: that is what `repeating is safe` means.
+  // The resume that got a 503 may still have been applied when the new worker started.
   if ((await world.rollout(1)).state === "paused") await world.control("resume");
   await world.state(1, "succeeded");
   expect(await changes()).toBe(1);
@@ -84,7 +84,7 @@ test("after a worker is killed mid-wave, controls work without it and the same r
 const restarts = async (): Promise<number | null> =>
   (await world.pool.query("select from audit where action = 'rollout.restart'")).rowCount;
 
-test("a rollout whose workflow Temporal has lost is started again from its rows and skips no wave [V18]", async () => {
+test("a rollout whose workflow Temporal has lost is restarted from the database and skips no wave [V18]", async () => {
   await addHosts(3);
   await world.commit("0.161.0", {
     waves: [
@@ -123,7 +123,7 @@ test("an aborted change stays aborted across a worker kill and five polls, until
   expect((await world.rollout(1)).state).toBe("aborted");
   expect(packagesSent()).toEqual([]);
 
-  // Its run has to be over before there is another one.
+  // The aborted workflow run must close before a retry can start a new one.
   await client.workflow.getHandle(`rollout/${world.fleet}/1`).result();
   await world.control("retry", { reason: "now" });
   await world.state(1, "waiting_approval");
@@ -147,9 +147,9 @@ test("replicas that plan one snapshot concurrently create one rollout and one wo
     expect(await world.targets(known)).toHaveLength(4);
     const open = await openRollouts(pool, new Date());
     const started = await Promise.all([startAll(open), startAll(open)]);
-    // by one of these two, or by the world's own planner; ended below, where it would not be found if by nobody
+    // The worker's own planner may have started it instead. If nothing did, `terminate` below fails.
     expect(started.flat().filter((id) => id === `${world.fleet}/${known}`).length).toBeLessThanOrEqual(1);
-    // Nothing of this round is left to offer, or to run.
+    // End this round's rollout, so that it cannot affect the next round.
     await pool.query("update rollouts set state = 'aborted', finished_at = now() where fleet = $1 and n = $2", [
       world.fleet,
       known,
@@ -160,7 +160,7 @@ test("replicas that plan one snapshot concurrently create one rollout and one wo
 
 const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
-/** A commit that nobody but the caller plans. */
+/** Applies a snapshot without waking the planner. */
 async function nextSnapshot(target: string): Promise<Snapshot> {
   const objects = objectsFor(world.fleet, target, {}, { version: { target, allowDowngrade: true } }, {});
   await applySnapshot(world.pool, randomBytes(20).toString("hex"), objects);
@@ -169,7 +169,7 @@ async function nextSnapshot(target: string): Promise<Snapshot> {
   return snapshot;
 }
 
-/** As the planner does on each replica; names those that it started. */
+/** Starts the rollouts' workflows as each replica's planner does. Returns the rollouts that this call started. */
 async function startAll(open: readonly OpenRollout[]): Promise<string[]> {
   const started: string[] = [];
   for (const one of open)

@@ -43,9 +43,9 @@ import {
 } from "../../support/plans/probes.ts";
 
 const HOSTS = 500;
-/** After the catch-up; the last ones are too small a part of the tables to have them counted again. */
+/** Rollouts after the catch-up. The last ones add too small a share of the rows to trigger new table statistics. */
 const ROLLOUTS = 6;
-/** Several times all that any table has in the end, and a tenth of each host with every other. */
+/** Row limit per statement: several times the final size of any table, but only a tenth of `HOSTS` squared. */
 const MOST_ROWS = 50 * HOSTS;
 
 let database: TestDatabase;
@@ -79,7 +79,7 @@ async function findOffers(at: WaveScope, intent: Intent, now: Date): Promise<voi
   }
 }
 
-/** What the watcher, the planner and a page read while a wave runs. */
+/** Runs the queries that the watcher, the planner and the web UI make during a wave. */
 async function look(n: number, now: Date): Promise<void> {
   await advanceAttempts(pool, fleet, n, now);
   await countWave(pool, { fleet, n, k: 0, direction: "forward" });
@@ -93,7 +93,7 @@ async function look(n: number, now: Date): Promise<void> {
   await getRollout(pool, fleet, n);
 }
 
-/** Two batches, the first of them taken back once as by a pause. */
+/** Sends offers to all hosts in two batches. The first batch is withdrawn once, as a pause would do. */
 async function offerAll(n: number, now: Date): Promise<void> {
   const offerHalf = () => offer(pool, n, HOSTS / 2, now);
   await offerHalf();
@@ -113,7 +113,7 @@ async function offerAll(n: number, now: Date): Promise<void> {
   });
 }
 
-/** Plans do not show the work of triggers. */
+/** Counts the rows that triggers insert into `attempt_counts`, since query plans do not show the work of triggers. */
 const countsWrittenBy = (n: number, wayBack: string): Promise<number> =>
   transaction(pool, async (tx) => {
     const written = async (): Promise<number> =>
@@ -123,7 +123,7 @@ const countsWrittenBy = (n: number, wayBack: string): Promise<number> =>
     return (await written()) - before;
   });
 
-/** Another configuration for every host: the first by catch-up, which has the number 0. */
+/** Rolls out a new configuration to every host. `n` = 0 is the catch-up, which sends the first configuration. */
 async function rollOut(n: number): Promise<void> {
   await planCommit(pool, n);
   for (const wayBack of ["no_way_back", "yes"]) expect(await countsWrittenBy(n, wayBack)).toBeLessThan(5);

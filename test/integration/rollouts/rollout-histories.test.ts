@@ -41,7 +41,7 @@ const inPhase = (n: number, phase: string, count: number): Promise<unknown> =>
     const targets = await world.targets(n);
     return targets.filter((target) => target.attempts.at(-1)?.phase === phase).length === count;
   });
-/** What the workflow itself has read, not only what its row says. */
+/** Waits until the workflow itself reports `state`, which may lag behind the database row. */
 const known = (id: string, state: string): Promise<unknown> =>
   world.until(`${id} knows that it is ${state}`, async () => {
     const handle = world.client.workflow.getHandle(id);
@@ -58,7 +58,10 @@ const ended = (n: number): Promise<unknown> =>
     return status.name === "COMPLETED";
   });
 
-/** The history as it is now must replay after the last test; it is kept when that was asked. Says how many events there are. */
+/**
+ * Queues the current history for replay after the last test, and saves it if `RECORD_HISTORIES` is set. Returns its
+ * number of events.
+ */
 async function keep(name: string, workflowId: string, status: "RUNNING" | "COMPLETED" = "RUNNING"): Promise<number> {
   const handle = world.client.workflow.getHandle(workflowId);
   const history = await handle.fetchHistory();
@@ -68,7 +71,7 @@ async function keep(name: string, workflowId: string, status: "RUNNING" | "COMPL
   return history.events?.length ?? 0;
 }
 
-test("in the middle of a wave, then paused by an update, then by a signal too", async () => {
+test("histories replay for a rollout that is mid-wave, then paused by an update and a signal, then aborted", async () => {
   await addHosts(4, "installing");
   await world.commit("0.161.0", { maxConcurrent: 2, targetTimeout: "300s" });
   await inPhase(1, "installing", 2);
@@ -89,21 +92,21 @@ test("in the middle of a wave, then paused by an update, then by a signal too", 
   await keep("rollout-aborted-while-paused", rolloutId(1), "COMPLETED");
 });
 
-test("waiting for an approval with a timeout", async () => {
+test("the history replays for a rollout that waits for an approval with a timeout", async () => {
   await addHosts(3);
   await world.commit("0.161.0", { waves: TWO_WAVES, approvalTimeout: "24h" });
   await known(rolloutId(1), "waiting_approval");
   await keep("rollout-waiting-approval", rolloutId(1));
 });
 
-test("waiting for a window", async () => {
+test("the history replays for a rollout that waits for a maintenance window", async () => {
   await addHosts(2);
   await world.commit("0.161.0", { maintenanceWindows: [closedNow(new Date())] });
   await known(rolloutId(1), "waiting_window");
   await keep("rollout-waiting-window", rolloutId(1));
 });
 
-test("rolling back, newest wave first", async () => {
+test("histories replay for a rollout that is rolling back", async () => {
   await addHosts(3);
   await world.commit("0.161.0", { waves: TWO_WAVES, targetTimeout: "300s" });
   await world.state(1, "waiting_approval");
@@ -115,7 +118,7 @@ test("rolling back, newest wave first", async () => {
   await keep("wave-rolling-back", `${rolloutId(1)}/wave/back`);
 });
 
-test("catching up, then paused by a signal", async () => {
+test("histories replay for a catch-up that is running, then paused by a signal", async () => {
   await addHosts(1);
   await world.commit("0.161.0", { targetTimeout: "300s" });
   await world.state(1, "succeeded");
@@ -129,7 +132,7 @@ test("catching up, then paused by a signal", async () => {
   await keep("reconcile-busy", WORKFLOW_IDS.reconcile);
 });
 
-test("superseded by a newer change: a host in flight ends first; one that waits for its approval ends at once [V2]", async () => {
+test("histories replay for a superseded rollout, which ends after its host in flight, or at once if it awaits approval [V2]", async () => {
   await addHosts(3, "installing");
   await world.commit("0.161.0", { waves: TWO_WAVES, targetTimeout: "300s" });
   await inPhase(1, "installing", 1);

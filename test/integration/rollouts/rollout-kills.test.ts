@@ -23,11 +23,11 @@ const number = async (sql: string): Promise<number> =>
   (await world.pool.query<{ n: number }>(`select coalesce((${sql})::int, 0) as n`, [world.fleet])).rows[0]?.n ?? 0;
 const isPast = async (sql: string): Promise<boolean> => (await number(`select count(*) ${sql}`)) > 0;
 
-/** Most targets that were in flight at one moment, from the times that their rows keep. */
+/** SQL for the peak number of targets in flight at once, computed from the attempts' timestamps. */
 const MOST_IN_FLIGHT = `select max((select count(*) from attempts b where b.fleet = a.fleet and b.offered_at <= a.offered_at
   and coalesce(b.finished_at, 'infinity') > a.offered_at)) from attempts a where a.fleet = $1 and a.n = 1 and a.offered_at is not null`;
 
-test("the concurrency limit holds while workers are killed and replaced [V6][F4]", async () => {
+test("the concurrency limit is respected while workers are killed and replaced [V6][F4]", async () => {
   await addHosts(8);
   await world.commit("0.161.0", { maxConcurrent: 2, healthWait: "700ms" });
   await world.until("some are done and some are in flight", () =>

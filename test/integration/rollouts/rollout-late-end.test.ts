@@ -1,4 +1,4 @@
-/** A person rolls back or retries just as the workflow ends the rollout. */
+/** An operator rolls back or retries just as the workflow ends the rollout. */
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { applyControl } from "../../../src/store/rollout/controls.ts";
@@ -17,7 +17,7 @@ afterAll(() => world.close());
 beforeEach(() => world.begin("configured"));
 
 test.each(["succeeded", "failed"] as const)(
-  "an accepted rollback wins over an end that was decided before it: %s",
+  "an accepted rollback overrides the outcome %s that the workflow had decided but not yet stored",
   async (late) => {
     for (const name of ["h0", "h1"]) await world.hosts.add(name);
     const worker = await world.startWorker();
@@ -60,7 +60,8 @@ test("a retry is answered when the workflow that was about to close continues wi
     const view = (await handle.query(progress)) as { state: string } | null;
     return view?.state === "waiting_approval";
   });
-  // The rows end first, as in its last activity. The workflow reads them again only after the retry.
+  // End the rollout in the database, as the workflow's last activity does. The workflow rereads it only after the
+  // retry.
   await transaction(pool, (tx) => endRolloutRow(tx, fleet, 1, "aborted", null, new Date()));
   const call = { fleet, n: 1, control: "retry", principal: "ada", key: randomUUID(), via: "api" } as const;
   expect(await applyControl(pool, call, new Date())).toMatchObject({ reopened: true });

@@ -48,7 +48,7 @@ const remove = async (host: string, force = false): Promise<void> => {
     await notify(tx, CHANNELS.agents);
   });
 };
-/** Its labels change: no fleet selects it any more. */
+/** Changes the host's labels so that no fleet selects it. */
 const move = (host: string) => world.hosts.set(host, { attributes: JSON.stringify({ test: "elsewhere" }) });
 const waitingOnes = async (n: number): Promise<string[]> =>
   Object.entries(await ends(n)).flatMap(([host, { phase }]) => (phase === "pending" ? [host] : []));
@@ -73,7 +73,7 @@ const caughtUp = (count: number, version: string) =>
     );
     return (await world.hosts.versions())[version] === count && rows[0]?.n === 0;
   });
-/** Each new host is a reason to plan: when it has caught up, a plan has seen everything that was there before it. */
+/** Triggers a plan by adding a host. Once that host is planned, the planner has also seen all earlier changes. */
 const planAgain = async (name: string): Promise<void> => {
   const { uid } = await world.hosts.add(name, "0.161.0");
   await world.until("it is planned", async () => {
@@ -86,7 +86,7 @@ const planAgain = async (name: string): Promise<void> => {
 };
 
 describe("an agent that is deleted", () => {
-  test("while it waits ends as cancelled, at once, and the rollout ends without it", async () => {
+  test("while pending is cancelled at once, and the rollout succeeds without it", async () => {
     await world.begin("new");
     await addHosts(3);
     await world.commit("0.161.0", GATED);
@@ -105,7 +105,7 @@ describe("an agent that is deleted", () => {
     expect(done.counts).toMatchObject({ succeeded: 2, cancelled: 1, failed: 0 });
   });
 
-  test("by force in flight frees its slot, its offer is closed, and it is no failure", async () => {
+  test("by force while in flight frees its slot, has its offer closed, and does not count as a failure", async () => {
     await addHosts(3);
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
     await world.commit("0.161.0", { maxConcurrent: 1, failureThreshold: { rollout: 0 }, targetTimeout: "120s" });
@@ -151,7 +151,7 @@ describe("a host that moves to another fleet", () => {
     expect(world.hosts.find(gone).version).toBe("0.160.0");
   });
 
-  test("is withdrawn before its supervisor stops; later it frees its slot and finishes without counting as failed", async () => {
+  test("has its offer withdrawn if still downloading; if installing, it frees its slot and finishes without counting as failed", async () => {
     await addHosts(3);
     for (const host of world.hosts.list) host.script = { stopsAt: "downloading" };
     const once = { maxConcurrent: 1, failureThreshold: { rollout: 0 }, targetTimeout: "120s" };
@@ -194,7 +194,7 @@ test("a host that returns as a new agent is updated once, and its old target is 
   expect(await left(gone)).toMatchObject({ code: "superseded" });
 });
 
-/** A host that came later, whose catch-up a person has aborted while it downloaded. */
+/** Adds a host after a successful rollout, and aborts the catch-up while that host is downloading. */
 async function abortedCatchUp() {
   await addHosts(1);
   await world.commit("0.161.0");
@@ -208,7 +208,7 @@ async function abortedCatchUp() {
 }
 
 describe("targets that are not replanned automatically", () => {
-  test("a catch-up that was aborted holds until the host itself, a change or retry lifts it", async () => {
+  test("the host of an aborted catch-up is left alone by later plans, until a retry", async () => {
     const late = await abortedCatchUp();
     const tries = async () =>
       (await world.targets(0)).find(({ hostName }) => hostName === "late")?.attempts.length ?? 0;
@@ -226,14 +226,14 @@ describe("targets that are not replanned automatically", () => {
   test("a commit that changes the desired state unblocks an aborted catch-up", async () => {
     const late = await abortedCatchUp();
     late.script = "ok";
-    // The withdrawal of what it downloaded is over when it says what it runs.
+    // Close the withdrawal, as the host's next status report would.
     await world.pool.query("update offers set closed_at = now() where fleet = $1 and kind = 'withdraw'", [world.fleet]);
     await world.commit("0.162.0");
     await world.state(2, "succeeded");
     expect(late.version).toBe("0.162.0");
   });
 
-  test("a host whose downgrade is not allowed is named in rollout and agent, and retry does not offer it either", async () => {
+  test("a host whose downgrade is not allowed shows the reason in the rollout and on the agent, and a retry skips it too", async () => {
     await addHosts(2);
     const newer = await world.hosts.add("newer", "0.162.0");
     for (const host of world.hosts.list) if (host !== newer) host.script = "fails";
@@ -282,7 +282,7 @@ test("a target whose agent is gone ends even if no process saw the deletion", as
   await world.state(1, "succeeded");
 });
 
-test("a rendering that an upgrade corrects reaches hosts in waves with the next commit, and can be rolled back", async () => {
+test("a rendering fix from a server upgrade reaches hosts in waves with the next commit, and can be rolled back", async () => {
   const specs = [`config: {${NOP}, processors: {batch: }}`, "config: {processors: {batch: }}"];
   const [old, corrected] = [layered(specs, { storedBy: "0.1.0" }), layered(specs)];
   const commit = async ({ objects }: typeof old): Promise<void> => {

@@ -1,4 +1,4 @@
-/** The preview says exactly what the planner does, and does nothing itself. */
+/** The plan preview predicts exactly what the planner will do, and writes nothing. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { previewPlan, type Preview } from "../../../src/activities/plan/plan-preview.ts";
 import { planAll } from "../../../src/activities/plan/plan-fleets.ts";
@@ -72,7 +72,7 @@ async function apply(commit: string, objects: GitObject[]): Promise<void> {
   const snapshot = await readSnapshot(world.pool);
   if (snapshot !== undefined) await planAll(deps(), snapshot, () => undefined);
 }
-/** Rows of every table that planning writes. */
+/** The contents or row count of every table that planning writes to. */
 const everything = async (): Promise<unknown> =>
   (
     await world.pool.query(
@@ -99,7 +99,7 @@ test("a preview writes nothing, and its targets, order and versions match the la
   ]);
   expect(shown.refused).toMatchObject([{ hostName: "bare", code: "updater_missing" }]);
   expect(shown.leftOut).toMatchObject([{ hostName: "newer", code: "downgrade_not_allowed" }]);
-  // One, two and one, two and one batches of a minute's health wait and five minutes.
+  // The waves need 1 + 2 + 2 batches. Each batch takes an assumed five minutes plus a one-minute health wait.
   expect((shown.endsMs ?? 0) - (shown.startsMs ?? 0)).toBe(5 * 6 * 60_000);
 
   await apply(`a-${world.fleet}`, objectsOf("0.161.0"));
@@ -124,7 +124,7 @@ test("a preview shows that the active rollout would be superseded, and by what",
   expect(shown.waves.map(({ size }) => size)).toEqual([1, 1, 1]);
 });
 
-test("a preview tells blocked changes from rollouts, and counts hosts without a signed rollback archive", async () => {
+test("a preview distinguishes blocked changes from rollouts, and counts hosts without a signed rollback archive", async () => {
   const host = await world.hosts.add("h0", "0.159.0");
   await apply(`c-${world.fleet}`, objectsOf("0.161.0"));
   await world.control("abort", { reason: "bad" }).catch(() => undefined);
@@ -140,7 +140,7 @@ test("a preview tells blocked changes from rollouts, and counts hosts without a 
   expect(next.withoutWayBack.map((target) => target.host)).toEqual([host.uid]);
 });
 
-test("a fleet that the revision does not have: its open rollout would be cancelled, its hosts are unassigned", async () => {
+test("a preview of a fleet's removal shows its open rollout as cancelled and its hosts as unassigned", async () => {
   await world.hosts.add("h0");
   await apply(`d-${world.fleet}`, objectsOf("0.161.0"));
   const shown = await preview([object("Blueprint", "base", { config: {} })]);
@@ -149,7 +149,7 @@ test("a fleet that the revision does not have: its open rollout would be cancell
   expect(shown.unassigned).toBe(1);
 });
 
-test("a build that lacks components of the new configuration cannot be offered it", async () => {
+test("a preview shows a host as refused if its build lacks components of the new configuration", async () => {
   const host = await world.hosts.add("h0", "0.161.0");
   await apply(`e-${world.fleet}`, objectsOf("0.161.0"));
   const { rows } = await world.pool.query<{ hash: Buffer }>("select config_hash as hash from wanted where host = $1", [
@@ -176,7 +176,7 @@ test("a wave's estimated end includes its analysis", async () => {
   expect(((canary?.endsMs ?? 0) - (canary?.startsMs ?? 0)) / 60_000).toBe(7 + 3 * 60);
 });
 
-/** Each host gets a configuration of its own. */
+/** Git objects whose exporter endpoint contains the host's zone, so that each host's configuration is different. */
 const exportingTo = (exporter: object): GitObject[] =>
   objectsOf("0.160.0").with(
     2,

@@ -31,7 +31,7 @@ const waits = async (approval: "required" | "two_person"): Promise<void> => {
 const workflow = () => world.client.workflow.getHandle(`rollout/${world.fleet}/1`);
 const as = (principal: string, control: Control, key: string = randomUUID()) =>
   world.controls.control(world.fleet, 1, control, { wave: "rest" }, principal, key);
-/** An update as anybody can send it who reaches Temporal. */
+/** Sends a workflow update directly to Temporal, without the API and its authentication. */
 const raw = (control: Control, args: Record<string, unknown>, updateId?: string) =>
   workflow().executeUpdate(control, { args: [args], ...(updateId === undefined ? {} : { updateId }) });
 const causeOf = async (sent: Promise<unknown>): Promise<unknown> =>
@@ -66,7 +66,7 @@ describe("an update that does not come over the API", () => {
       world.fleet,
     ]);
     const id = rows[0]?.id ?? "";
-    // Her row is for one control of one rollout, and takes effect once.
+    // Ada's request row is valid for one control of one rollout, and only once.
     await raw("approve", { by: "bob", request: id });
     for (const request of ["0".repeat(32), undefined])
       expect(await causeOf(raw("approve", { by: "bob", request }))).toMatchObject({ type: "control_conflict" });
@@ -94,7 +94,7 @@ describe("an update that does not come over the API", () => {
   });
 });
 
-describe("persons", () => {
+describe("controls from authenticated users", () => {
   test("two_person needs two different users, neither of whom chose the version [V22]", async () => {
     await waits("two_person");
     await world.pool.query("update rollouts set chosen_by = 'cora' where fleet = $1", [world.fleet]);

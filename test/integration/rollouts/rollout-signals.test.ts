@@ -45,7 +45,10 @@ async function entries(): Promise<Entry[]> {
 const audited = async (): Promise<string[]> =>
   (await entries()).filter(({ claimed }) => claimed !== "barrier").map(({ action, outcome }) => `${action} ${outcome}`);
 
-/** Returns when all earlier controls are handled: they are handled in order, and this one is refused. */
+/**
+ * Waits until all earlier controls are handled. Controls run in order, so it sends an invalid one and awaits the
+ * refusal.
+ */
 async function settle(): Promise<void> {
   const barriers = async (): Promise<number> => (await entries()).filter(({ claimed }) => claimed === "barrier").length;
   const before = await barriers();
@@ -61,7 +64,7 @@ async function send(...names: string[]): Promise<void> {
 const waitsAt = (k: number): Promise<unknown> =>
   world.until(`wave ${k} waits`, async () => (await world.rollout(1)).waves[k]?.state === "waiting_approval");
 
-/** Three waves of one host; each needs an approval. */
+/** Starts a rollout with three waves of one host, each of which needs an approval. */
 async function startRollout(): Promise<void> {
   for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
   const waves = [1, 2, "100%"].map((upTo, k) => ({ name: `w${k}`, upTo, approval: "required" }));
@@ -73,7 +76,9 @@ async function startRollout(): Promise<void> {
 }
 
 type ResetOptions = { run?: string; after?: (event: HistoryEvent) => unknown; excludeMessages?: boolean };
-/** The request that `temporal workflow reset` sends: to the first workflow task, or the first one after an event. */
+/**
+ * Resets the workflow as `temporal workflow reset` does: to its first workflow task, or the first one after an event.
+ */
 async function reset({ run, after = () => true, excludeMessages = false }: ResetOptions = {}): Promise<void> {
   const runId = run ?? (await currentRun());
   const events = (await workflow(runId).fetchHistory()).events ?? [];
@@ -188,7 +193,7 @@ describe("a reset [V21]", () => {
     await startRollout();
     const first = await currentRun();
     await send("pause", "resume");
-    // Without a worker: a run that continued as new in the middle of the flood would reach the limit a second time.
+    // Stop the worker first. Otherwise the run could continue as new mid-flood and reach the limit a second time.
     await withoutWorker(async () => {
       await Promise.all(Array.from({ length: 200 }, () => workflow().signal("noise")));
     });
@@ -221,7 +226,8 @@ describe("a reset [V21]", () => {
       (event) => event.activityTaskScheduledEventAttributes?.activityType?.name === "endRollout",
     );
     const decided = scheduled.slice(0, end).findLast((event) => event.workflowTaskStartedEventAttributes);
-    // From the start the abort is reapplied. From the last step the workflow has decided to end already.
+    // A reset to the start reapplies the abort signal. After a reset to the last task, the run has already decided to
+    // end.
     for (const after of [() => true, (event: HistoryEvent) => String(event.eventId) === String(decided?.eventId)]) {
       await reset({ run: first, after });
       await settle();

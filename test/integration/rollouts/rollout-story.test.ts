@@ -1,4 +1,7 @@
-/** What a rollout's history tells someone who reads only its summaries, on a real Temporal server. */
+/**
+ * The event summaries in a rollout's Temporal history must explain the rollout on their own. Uses a real Temporal
+ * server.
+ */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import { transaction } from "../../../src/store/database.ts";
@@ -16,7 +19,7 @@ const [OLD, NEW] = ["0.160.0", "0.161.0"];
 
 let world: World;
 let collectors: { host: RowHost; traffic: Traffic; runs: string }[];
-/** What the new version does to the data, and what the analysis provider answers. */
+/** `fault` affects the data flow of hosts on the new version. `value` is the result of every analysis query. */
 let scene: { fault?: FlowFault; value: number };
 let reporting: Promise<void>;
 let timer: NodeJS.Timeout;
@@ -55,7 +58,7 @@ async function report(atMs: number, which = collectors): Promise<void> {
   await storeFlowReports(world.pool, reports);
 }
 
-/** Hosts that run the last known good state. With `hasTraffic`, they have reported for three minutes. */
+/** Adds hosts that run the last known good state. With `hasTraffic`, they have reported for three minutes. */
 async function addHosts(count: number, hasTraffic = false): Promise<void> {
   const hosts = await world.hosts.addMany("web-", count);
   await world.commit(OLD);
@@ -84,7 +87,7 @@ const finished = async (): Promise<Row[]> => {
   histories.push({ workflowId: id(), history: await handle.fetchHistory() });
   return story();
 };
-/** When the gates have work and when the planner signals depends on timing. */
+/** Gate checks and reloads appear at timing-dependent positions in the history, so comparisons ignore them. */
 const isBackground = ({ kind, summary }: Row): boolean =>
   kind === "watchGates" || kind === "loadRollout" || summary === "stop checking the updated hosts";
 const lines = (rows: readonly Row[]): string[] =>
@@ -92,7 +95,7 @@ const lines = (rows: readonly Row[]): string[] =>
 const like = (...parts: string[]): unknown =>
   expect.stringMatching(new RegExp(`^${parts.map((it) => it.replaceAll(/[.()]/g, String.raw`\$&`)).join(".*")}$`));
 
-test("a failed canary, a retry, an approval and a rollback read as a story", async () => {
+test("the history's summaries describe a failed canary, a retry, an approval and a rollback, in order", async () => {
   await addHosts(12, true);
   scene.fault = "filter_drops_all";
   const waves = [
@@ -215,7 +218,7 @@ test("a host that becomes unhealthy between waves is reverted by the rollout's o
   ]);
 });
 
-test("the run that rolls back a finished rollout tells its earlier decisions too, and links to a large batch", async () => {
+test("the run that rolls back a finished rollout also lists its earlier decisions, and links to a large batch", async () => {
   await addHosts(14);
   await world.commit(NEW, { waves: withApproval() });
   await untilTold("^waiting for approval");
@@ -269,7 +272,7 @@ test("a malformed or foreign `decided` signal adds nothing and breaks nothing [V
   ]);
 });
 
-test("a freeze, an offline host, a step back and a rollout that starts paused each have their cause", async () => {
+test("the history explains a freeze, an offline host, a return to the last known good version, and a rollout that starts paused", async () => {
   await addHosts(2);
   await world.hosts.set("web-1", { connected: false });
   await world.pool.query(

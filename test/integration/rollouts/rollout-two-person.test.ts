@@ -1,4 +1,4 @@
-/** `auth.oidc.requiredForTwoPerson` through the API and the real workflow. The sign-in itself: api-sign-in.test.ts. */
+/** `auth.oidc.requiredForTwoPerson` through the API and the real workflow. Sign-in is tested in api-sign-in.test.ts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createIdentityProvider } from "../../../src/api/auth/identity-provider.ts";
 import { insertSession, type SessionWay } from "../../../src/store/auth/sessions.ts";
@@ -55,7 +55,7 @@ const button = async ({ app }: TestApi, headers: Headers): Promise<unknown> =>
 const approvers = async (): Promise<string[]> =>
   (await world.rollout(1)).approvals["0"]?.map(({ principal }) => principal) ?? [];
 
-test("with the setting only OIDC sessions count for two_person, and earlier token approvals are withdrawn [V22]", async () => {
+test("with requiredForTwoPerson only OIDC sessions count for two_person, and earlier token approvals are withdrawn [V22]", async () => {
   await world.hosts.add("h0");
   await world.commit("0.161.0", { waves: [{ name: "all", upTo: "100%", approval: "two_person" }] });
   await world.state(1, "waiting_approval");

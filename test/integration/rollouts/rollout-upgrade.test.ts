@@ -22,7 +22,7 @@ const WAVES = [
 ];
 const describeRollout = () => world.client.workflow.getHandle(WORKFLOW_IDS.rollout(world.fleet, 1)).describe();
 
-/** Three hosts, of which the canary is done, and the rollout waits. */
+/** Starts a rollout to three hosts, and waits until the canary is updated and the next wave needs approval. */
 async function waitForApproval(): Promise<void> {
   for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
   await world.commit("0.161.0", { waves: WAVES });
@@ -35,7 +35,7 @@ async function finish(): Promise<void> {
   expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
 }
 
-test("a rollout that waits goes on in the same run under the next release", async () => {
+test("a waiting rollout continues in the same workflow run after a server upgrade", async () => {
   const before = await world.startWorker();
   await waitForApproval();
   const { runId } = await describeRollout();
@@ -53,7 +53,7 @@ test("after a server downgrade, a rollout that cannot replay restarts from the d
   await after.stop();
   const before = await world.startWorker();
   const { client } = world;
-  // Whatever wakes it: here the planner, as it does when something changed.
+  // Any event makes the workflow replay. Here it is the `refresh` signal that the planner sends after a change.
   await client.workflow.getHandle(WORKFLOW_IDS.rollout(world.fleet, 1)).signal("refresh", { cause: "test" });
   await world.until("its first run has failed", async () => {
     const { status } = await client.workflow.getHandle(WORKFLOW_IDS.rollout(world.fleet, 1), runId).describe();
@@ -68,7 +68,7 @@ test("after a server downgrade, a rollout that cannot replay restarts from the d
   await before.stop();
 });
 
-test("a singleton that has ended is started again, and those that run are left alone", async () => {
+test("a singleton workflow that has ended is restarted, and running ones are left alone", async () => {
   const { workflow } = world.client;
   const keep = () => startSingletons(world.client, { gitops: { pollIntervalMs: 60_000 } });
   await keep();

@@ -117,7 +117,7 @@ describe("waves", () => {
 });
 
 describe("failures", () => {
-  test("a canary that rolls back by itself pauses the rollout; abort holds the change; five polls plan nothing; a revert lifts it [V14][V15]", async () => {
+  test("a canary's automatic rollback pauses the rollout, and an abort blocks the fleet across five polls, until a revert [V14][V15]", async () => {
     await addHosts(4);
     await world.commit("0.161.0");
     await world.state(1, "succeeded");
@@ -282,7 +282,7 @@ describe("changes", () => {
       ).rows;
     const refused = { phase: "cancelled", code: "updater_missing" };
     await world.until("it was refused", async () => (await tries()).some(({ phase }) => phase === refused.phase));
-    // Each of these is a reason to plan again.
+    // Each new host triggers another plan.
     for (const name of ["next", "last"]) {
       await world.hosts.add(name, "0.160.0");
       await world.until("it has caught up", async () => {
@@ -402,7 +402,9 @@ const count = async (from: string): Promise<number> =>
     )
   ).rows[0]?.n ?? 0;
 
-/** As many rounds of the planner, each after a poke as a poll of the same commit gives it. */
+/**
+ * Wakes the planner `times` times, as Git polls of an unchanged commit would. Returns the fleet's number of rollouts.
+ */
 async function polls(times: number): Promise<{ applied: number }> {
   const handle = world.client.workflow.getHandle("reconcile");
   for (let i = 0; i < times; i += 1) {

@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => world.close());
 beforeEach(() => world.begin("configured"));
 
-/** Opens and closes so many minutes from now, every day. */
+/** A daily window that opens `opensMin` and closes `closesMin` minutes from now. */
 function windowNow(opensMin: number, closesMin: number) {
   const clock = (min: number): string => new Date(Date.now() + min * 60_000).toISOString().slice(11, 16);
   return { days: [...DAYS], start: clock(opensMin), end: clock(closesMin), timezone: "UTC" };
@@ -139,7 +139,7 @@ describe("outside its windows a rollout", () => {
 });
 
 describe("a window that closes while a wave runs", () => {
-  /** Pause and resume: each time the wave tries to open offers and watches again. */
+  /** Pauses and resumes the rollout, which forces the wave to try again to open offers. */
   async function offersAreAsked(): Promise<void> {
     const wave = world.client.workflow.getHandle(`rollout/${world.fleet}/1/wave/0`);
     const asked = async (): Promise<number> =>
@@ -223,7 +223,7 @@ test("a host that returns outside the windows waits for one, and then catches up
   });
   expect(await explained(0, "away")).toMatchObject({ waitsFor: "server" });
   expect(await world.hosts.versions()).toEqual({ "0.160.0": 1, "0.161.0": 1 });
-  // Git gives a catch-up its policy as long as it stands
+  // An open catch-up follows policy changes in Git.
   await commit(withWindow(OPEN(), policy));
   await world.until("it has caught up", async () => (await world.hosts.versions())["0.161.0"] === 2);
   expect(await changes()).toBe(1);
@@ -286,7 +286,7 @@ describe("finishInWindow", () => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 2 });
   });
 
-  /** As if every host that has ended had taken this much longer. */
+  /** Backdates the offer of every finished attempt, so that it seems to have taken `interval` longer. */
   const slowedBy = (interval: string): Promise<unknown> =>
     world.pool.query(
       "update attempts set offered_at = offered_at - $2::interval where fleet = $1 and finished_at is not null",

@@ -1,4 +1,7 @@
-/** Real workers with default timeouts: sweeps and gates outlive a worker, and a sweep fails alone. */
+/**
+ * Real workers with default timeouts: sweeps and gates survive a worker's death, and a failing sweep affects nothing
+ * else.
+ */
 import { once } from "node:events";
 import { rename } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -37,7 +40,7 @@ const commit = (version: string): Promise<string> =>
     await editYaml(join(work, "policies/demo.yaml"), ["spec"], POLICY);
     await editYaml(join(work, "fleets/demo.yaml"), ["spec", "version", "target"], version);
   });
-/** Work for the sweep `followFreezes`. */
+/** Inserts a freeze, which the sweep `followFreezes` must announce. */
 const addFreeze = (fleet: string) =>
   it.db.pool.query("insert into freezes (fleet, reason, set_by, starts_at) values ($1, 'test', 'ada', now())", [fleet]);
 const pending = async (workflowId: string) => {

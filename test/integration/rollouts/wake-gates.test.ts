@@ -22,10 +22,10 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-test("repeats an unanswered signal without another notification, and stops when the host is well again", async () => {
+test("repeats an unanswered signal without another notification, and stops when the host is healthy again", async () => {
   const { pool, client, listener, fleet } = world;
   const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
-  // The history would not do: Temporal buffers signals while a task of the stopped worker is open.
+  // Spy on the client, because signals stay out of the history while a task of the stopped worker is open.
   const handle = client.workflow.getHandle(WORKFLOW_IDS.rollout(fleet, 1));
   const signal = vi.spyOn(handle, "signal");
   const getHandle = vi.spyOn(client.workflow, "getHandle").mockReturnValue(handle);

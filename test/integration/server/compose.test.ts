@@ -1,4 +1,4 @@
-/** docker-compose.yml names programs, files, flags and ports that exist; no Docker is needed to know that. */
+/** Checks, without Docker, that the programs, files, flags and ports in docker-compose.yml exist. */
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -28,7 +28,7 @@ const services = Object.entries(file.services);
 const ours = services.filter(([, it]) => it.build !== undefined && it.entrypoint === undefined);
 const servers = ours.filter(([, it]) => it.command?.[0] === "myriarchd");
 const depots = ours.filter(([, it]) => it.command?.[0] === "myriarch-depot");
-/** What the container finds at `target`, as a path of this repository. */
+/** The repository path that is mounted at `target` in the container. */
 const mounted = (it: Service, target: string): string => {
   const found = mounts(it).find(([, at]) => at === target);
   if (found === undefined) throw new Error(`nothing is mounted at ${target}`);
@@ -42,11 +42,11 @@ const serverSettings = (it: Service) => {
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues));
   return parsed;
 };
-/** Secrets are mounted under their names below this folder. */
+/** The names of the secrets that `text` refers to as `/run/secrets/NAME`. */
 const secretFiles = (text: string): string[] =>
   Array.from(text.matchAll(/\/run\/secrets\/(\w+)/g), (match) => match[1] ?? "");
 
-test("there are three depots and two servers, and every service of ours is one of them", () => {
+test("the Myriarch services are exactly three depots and two servers", () => {
   expect([depots.length, servers.length, ours.length]).toEqual([3, 2, 5]);
 });
 
@@ -58,13 +58,13 @@ test("Temporal and its schema script get the same database, at the version that 
   expect(file.services["temporal-schema"]?.image).toBe(`temporalio/admin-tools:${built}`);
 });
 
-test("Temporal starts with its lowest retention, which workers raise, and does not report to its maker", () => {
+test("Temporal starts with its lowest retention, which workers raise, and has its online version check turned off", () => {
   expect(file.services["temporal-namespace"]?.environment).toMatchObject({ RETENTION: "1h" });
   expect(read("deploy/compose/temporal-dynamic.yaml")).toContain("enableServerVersionCheck:\n  - value: false");
 });
 
 test.each(["src/bin/myriarchd.ts", "src/bin/myriarch-depot.ts", "deploy/compose/first-token.ts"])(
-  "%s is a program: --help ends with 0",
+  "%s --help exits with 0 and lists --config",
   async (script) => {
     const { stdout } = await run(process.execPath, [join(ROOT, script), "--help"]);
     expect(stdout).toContain("--config");
@@ -83,7 +83,7 @@ test.each([
   });
 });
 
-test("scripts and flags are those that the quickstart starts", () => {
+test("the services use the same programs and flags as the quickstart", () => {
   for (const [stage, list] of [
     ["server", servers],
     ["depots", depots],
@@ -150,7 +150,7 @@ test("every secret that a service or its configuration names exists, and is give
   }
   for (const [name, { file: path }] of Object.entries(file.secrets)) {
     expect(basename(path)).toBe(name);
-    // the image is built from the clone: no secret lies in it
+    // The image is built from the clone, so secrets must be stored outside it.
     expect(path.startsWith("/secrets/")).toBe(true);
   }
   expect(read("deploy/compose/README.md").match(/`[a-z_]+`/g)).toEqual(
@@ -158,12 +158,12 @@ test("every secret that a service or its configuration names exists, and is give
   );
 });
 
-test("the page lists every variable", () => {
+test("the Compose README lists every variable", () => {
   for (const [, name] of read("docker-compose.yml").matchAll(/\$\{(\w+)/g))
     expect(read("deploy/compose/README.md")).toContain(`| \`${name}\` |`);
 });
 
-test("every volume exists and is used, every mounted file exists but the trusted root, which an operator puts there", () => {
+test("every volume is declared and used, and every mounted file exists except the trusted root, which the operator supplies", () => {
   const used = services.flatMap(([, it]) => mounts(it).map(([source]) => source));
   const paths = used.filter((source) => source.startsWith("./"));
   expect(new Set(used.filter((source) => !source.startsWith("./")))).toEqual(new Set(Object.keys(file.volumes)));

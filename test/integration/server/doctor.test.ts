@@ -156,7 +156,7 @@ async function troublesOfRole(role: string, changes: Sections) {
   return troubles((JSON.parse(stdout) as { findings: Finding[] }).findings);
 }
 
-test("a role passes without what only the other role needs, and fails without its own", async () => {
+test("the api and worker roles each fail only on the settings that they need", async () => {
   const absent = join(folder, "absent");
   const apiOnly = {
     gitops: { cloneDir: join(await fileWith(""), "clone") },
@@ -201,7 +201,7 @@ test("each wrong setting fails its own check, and no secret is shown", async () 
     secrets: { keyFile: join(folder, "absent") },
     server: { tls: { certFile: await fileWith("no PEM"), keyFile: await fileWith("planted-pem") } },
     temporal: { namespace: "absent" },
-    // git repeats this path, as a server might repeat a token
+    // git echoes this path in its error, as a Git server might echo a token.
     gitops: { url: `file://${folder}/planted-token`, credentials: { tokenFile: await fileWith("planted-token") } },
     artifacts: {
       stagingDir: join(await fileWith(""), "staging"),
@@ -252,7 +252,7 @@ test("a read-only database, an invalid trusted root, a missing mirror and a wron
   expect(textOf(findings, "depot depot-1")).toContain("depots.controlTokenFile");
 });
 
-test("a role that may not create tables fails, and so does a schema that is too new", async () => {
+test("a database role that may not create tables fails, and so does a schema that is too new", async () => {
   const own = await createTestDatabase();
   const role = `${new URL(own.url).pathname.slice(1)}_reader`;
   onTestFinished(async () => {
@@ -270,7 +270,7 @@ test("a role that may not create tables fails, and so does a schema that is too 
   expect(await findingWith(own.url)).toContain("Upgrade");
 });
 
-test("the program ends with 1 when its dependencies accept connections and never answer", async () => {
+test("doctor exits with 1 when its dependencies accept connections and never answer", async () => {
   const sockets: Socket[] = [];
   const silent = createServer((socket) => sockets.push(socket.on("error", () => undefined))).listen(0, "127.0.0.1");
   await once(silent, "listening");
@@ -303,7 +303,7 @@ test("the program ends with 1 when its dependencies accept connections and never
   );
 });
 
-test("depots come from the database too: none, one of another installation, a removed one", async () => {
+test("depots in the database count too: doctor reports having none or one of another installation, and ignores a removed one", async () => {
   const undeclared = { depots: { nodes: [] } };
   const skip = ["git", "releases", "temporal", "sign-in"];
   expect(troubles(await doctor(undeclared, skip))).toMatchObject({ depots: "failed" });

@@ -86,13 +86,13 @@ test("after kill -9 of the host, also of its guards, or of everything, the next 
   await withTemporal(before, startWorkflow);
   expect(await (await fetch(before.url ?? "")).text()).toBe("ok");
 
-  // Only the host: everything else ends too.
+  // Killing only the host process must stop all its children.
   original.child.kill("SIGKILL");
   await nothingLeft();
   const first = start([PROGRAM]);
   await expectKept(await first.ready, before);
 
-  // Guards first, then the host: the servers are orphans that nobody ends.
+  // Killing the guards and then the host leaves the servers running as orphans.
   const [postgres, temporal] = [server("postgres"), server("temporal")];
   const guards = guardsOf([postgres, temporal]);
   expect(guards).toHaveLength(2);
@@ -106,7 +106,7 @@ test("after kill -9 of the host, also of its guards, or of everything, the next 
   expect(second.said()).toContain(`stopping PostgreSQL (process ${postgres})`);
   expect(second.said()).toContain(`stopping Temporal (process ${temporal})`);
 
-  // And everything at once.
+  // Finally, kill all processes at once.
   const all = processesOf(dataDir);
   for (const { pid } of [...all, ...guardsOf(all.map(({ pid }) => pid))]) signalProcess(pid, "SIGKILL");
   await second.ended;
@@ -132,7 +132,7 @@ async function expectPasswordProtected(url: URL): Promise<void> {
   await expect(query(url.href, "select 1")).rejects.toThrow("password authentication failed");
 }
 
-test("a running host keeps its folder and its password, restarts a dead server on its port, and ends in order on Ctrl-C", async () => {
+test("the host process locks its folder, hides its password, restarts a dead server on the same port, and stops cleanly on Ctrl-C", async () => {
   const host = start([PROGRAM]);
   const { databaseUrl, temporalAddress, temporalUiUrl, url } = await host.ready;
   await expectFolderRefused(host);
@@ -168,7 +168,7 @@ test("ports taken by other processes are replaced and reported; a corrupt postma
   await Promise.all(strangers.map((stranger) => once(stranger, "listening")));
   const pidFile = join(await readHome(), "data", "postmaster.pid");
   try {
-    // Empty: PostgreSQL alone would refuse it for ever.
+    // Without cleanup, PostgreSQL would never start with an empty PID file.
     await writeFile(pidFile, "");
     const second = start();
     const ready = await second.ready;
@@ -179,7 +179,8 @@ test("ports taken by other processes are replaced and reported; a corrupt postma
   } finally {
     for (const stranger of strangers) stranger.close();
   }
-  // The id of a live process that is not PostgreSQL, of the account that runs it: PostgreSQL alone would believe it.
+  // Use the PID of another live process of PostgreSQL's account. Without cleanup, PostgreSQL would take it for a
+  // server.
   const { uid, gid } = await stat(join(pidFile, ".."));
   const stranger = spawn("sleep", ["600"], { uid, gid, stdio: "ignore" });
   try {
@@ -217,23 +218,23 @@ test.skipIf(!IS_ROOT)("as root, the data moves if the database account cannot en
   }
 });
 
-/** An account that is neither root nor ours, if this machine has one and we may become it. */
+/** The IDs of the account `nobody`. Undefined unless the test runs as root, since only root can switch to it. */
 function ordinaryUser(): { uid: number; gid: number } | undefined {
   if (!IS_ROOT) return undefined;
   const id = (flag: string) => Number(execFileSync("id", [flag, "nobody"], { encoding: "utf8" }));
   return { uid: id("-u"), gid: id("-g") };
 }
 
-test.skipIf(!IS_ROOT)("works for an ordinary user, who needs no account but their own", async () => {
+test.skipIf(!IS_ROOT)("the embedded services run as a non-root user, without a separate database account", async () => {
   const user = ordinaryUser();
   if (user === undefined) return;
   await chown(dataDir, user.uid, user.gid);
-  // Root's programs, where the user can run them: nothing is downloaded twice for a test.
+  // Reuse root's Temporal binary to avoid a second download. Copy it if the user cannot run it in place.
   const { path } = await ensureTemporal(console.error);
   const temporal =
     spawnSync(path, ["--version"], { ...user, cwd: "/" }).status === 0 ? path : join(dataDir, "temporal-program");
   if (temporal !== path) await copyFile(path, temporal);
-  // Without micromamba, PostgreSQL comes from the last resort.
+  // With no micromamba on the PATH, PostgreSQL comes from the last fallback source.
   const env = {
     MYRIARCH_TEMPORAL_BIN: temporal,
     MYRIARCH_CACHE: join(dataDir, "cache"),

@@ -24,7 +24,7 @@ const start = async (name = "ours", ...args: string[]): Promise<Program> => {
   return program;
 };
 
-test("a program is ready when it says so, writes its log, and ends on TERM by itself", async () => {
+test("a program reports that it is ready, writes its log, and exits with 0 on SIGTERM", async () => {
   const program = await start();
   expect(await (await fetch(program.ready.url ?? "")).text()).toBe("ok");
   expect(await readFile(join(dataDir, "logs", "ours.log"), "utf8")).toContain("listening soon");
@@ -39,7 +39,7 @@ test("a ready line from an earlier start in the same log is ignored", async () =
   expect(second.ready.url).not.toBe(first.ready.url);
 });
 
-test("a program that fails before it is ready is an error that shows what it said", async () => {
+test("a program that exits before it is ready causes an error with its last log lines", async () => {
   await expect(start("ours", "fail")).rejects.toThrow(/ours ended \(1\)\. Last log lines:[^]*cannot go on/);
 });
 

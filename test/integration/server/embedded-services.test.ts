@@ -4,7 +4,7 @@ import { SEARCH_ATTRIBUTES } from "../../../src/temporal/messages.ts";
 import { createTestDatabase } from "../../support/database.ts";
 import { ownServices } from "../../support/own-services.ts";
 
-test("a test database is migrated and speaks UTF-8 and UTC", async () => {
+test("a test database is migrated and uses UTF-8 and UTC", async () => {
   const database = await createTestDatabase();
   try {
     const { rows } = await database.pool.query(

@@ -17,7 +17,7 @@ import { ownServices } from "../../support/own-services.ts";
 import { runShell } from "../../support/page-commands.ts";
 import { prepareInstallation, type SmallInstallation } from "../../support/worlds/small-installation.ts";
 
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }); // each waits for programs, on a machine that may be busy
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 }); // The tests wait for real processes.
 
 let it: SmallInstallation;
 let temporal: Awaited<ReturnType<typeof startRestrictedTemporal>>;
@@ -40,7 +40,7 @@ async function status() {
     .temporal;
 }
 
-/** Returns the URL of a role that may only create databases, which the tests' own set-up needs. */
+/** Starts PostgreSQL 15. Returns the URL of a role whose only privilege is CREATEDB, which the test setup needs. */
 async function startOldPostgres(): Promise<string> {
   const dataDir = await mkdtemp(join(tmpdir(), `myriarch-test-${process.pid}-`));
   closers.push(() => rm(dataDir, { recursive: true, force: true }));
@@ -64,7 +64,7 @@ afterAll(async () => {
   for (const close of closers.toReversed()) await close();
 });
 
-test("a rollout completes, and the status names what is missing", async () => {
+test("a rollout completes, and the system status names the missing search attributes", async () => {
   await poll(readiness).toMatchObject({ ready: true });
   expect(await column("select current_setting('server_version_num')::int / 10000")).toEqual([15]);
   await it.simulate(2, () => undefined);

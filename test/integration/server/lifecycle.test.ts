@@ -25,7 +25,7 @@ const VERSIONS = ["0.160.0", "0.161.0", "0.162.0", "0.163.0"] as const;
 const [FIRST, AT_BACKUP, AFTER_BACKUP, AFTER_RESTORE] = VERSIONS;
 const HOSTS = 2;
 const POLICY = { waves: [{ name: "canary", upTo: 1 }], healthWait: "1s" };
-vi.setConfig({ testTimeout: 600_000 }); // each starts programs, on a machine that may be busy
+vi.setConfig({ testTimeout: 600_000 }); // The tests start real processes, which is slow under load.
 
 let it: SmallInstallation;
 let api: Child;
@@ -33,7 +33,7 @@ let worker: Child;
 let restore: () => Promise<void>;
 const closers: (() => Promise<unknown>)[] = [];
 const journal: JournalEntry[] = [];
-/** The canary is past its download: from here on it needs no server. */
+/** Resolves when the canary has finished its download and can complete its update without the server. */
 const inFlight = Promise.withResolvers<void>();
 
 const poll = <T>(look: () => T) => expect.poll(look, { timeout: 180_000, interval: 200 });
@@ -63,7 +63,7 @@ async function startApi(): Promise<void> {
   await poll(async () => (await fetch(`${it.server.url}/readyz`)).status).toBe(200);
 }
 
-/** Runs every `myrctl` of a text in this process, with `values` for its placeholders. */
+/** Runs every `myrctl` command in `text` in this process, replacing placeholders with `values`. */
 async function follow(text: string, values: Record<string, string> = {}): Promise<void> {
   const commands = commandsOf(text).filter(({ program }) => program === "myrctl");
   expect(commands).not.toEqual([]);
@@ -82,7 +82,7 @@ const runbook = async (page: string, title: string): Promise<string> =>
     .split(/^##+ /m)
     .find((part) => part.startsWith(title)) ?? "";
 
-/** Activities of the first wave that a worker holds, with their try. */
+/** The first wave's activities that a worker is running, as `ID/ATTEMPT`. */
 async function blockedActivities(): Promise<string[]> {
   const STARTED = 2;
   const { raw } = await it.client.workflow.getHandle(WORKFLOW_IDS.wave("demo", 1, 0)).describe();
@@ -113,7 +113,7 @@ test("on SIGTERM with a host in flight, both roles exit with 0, disconnect agent
   const tx = await it.db.pool.connect();
   await commit(AT_BACKUP);
   await inFlight.promise;
-  // Nobody judges the canary while the API ends, however long that takes: its wave is still open for the worker's end.
+  // Lock the rollout while the API stops, so that the canary cannot finish before the worker is stopped too.
   await tx.query("begin; select from rollouts where n = 1 for share");
   api.signal("SIGTERM");
   const { code } = await api.exited;
@@ -127,7 +127,7 @@ test("on SIGTERM with a host in flight, both roles exit with 0, disconnect agent
   expect((await blockedActivities()).filter((one) => held.includes(one))).toEqual([]);
 });
 
-test("after a backup, and on a schema of the next release, the rollout finishes: each host once", async () => {
+test("after a backup, and on a schema of the next release, the rollout finishes and updates each host once", async () => {
   restore = await backUp(it.db.url, it.root);
   await it.depot.stop();
   await run("backup", "-cf depot.tar");
@@ -142,7 +142,7 @@ test("after a backup, and on a schema of the next release, the rollout finishes:
   expect(begun()).toEqual(onEveryHost(AT_BACKUP));
 });
 
-test("a depot that is older than the database gets what it lacks, on both disks", async () => {
+test("a depot restored from an older backup gets its missing archives on both disks", async () => {
   await commit(AFTER_BACKUP);
   await poll(states).toEqual(["succeeded", "succeeded"]);
   const wanted = await column("select encode(sha256, 'hex') from artifacts where wanted order by 1");
@@ -154,7 +154,7 @@ test("a depot that is older than the database gets what it lacks, on both disks"
   await poll(() => it.depot.files()).toEqual([wanted, wanted]);
 });
 
-test("after-restore is refused while a server runs; a schema two releases ahead ends a start with 78", async () => {
+test("after-restore is refused while a server runs; a server exits with 78 on a schema two releases ahead", async () => {
   await expect(run("backup", "after-restore --config")).rejects.toThrow(/stop.* myriarchd/i);
   await schemaAhead(2);
   const refused = await it.start("api");
@@ -162,7 +162,7 @@ test("after-restore is refused while a server runs; a schema two releases ahead 
   expect(logTail(refused)).toContain("2 releases ahead");
 });
 
-test("a database older than hosts, depot and Temporal moves no host, even while Git is unreachable", async () => {
+test("a restored database that is older than hosts, depot and Temporal changes no host, even while Git is unreachable", async () => {
   await Promise.all([api.stop(), worker.stop()]);
   const origin = fileURLToPath(it.repository.url);
   await rename(origin, `${origin}.away`);
@@ -193,18 +193,18 @@ test("the next commit rolls out normally", async () => {
   expect(begun()).toEqual(onEveryHost(AFTER_RESTORE));
 });
 
-test("the first questions of the troubleshooting page are answered", async () => {
+test("the first commands of the troubleshooting page succeed", async () => {
   const values = { "FLEET/N": "demo/3", HOST: journal[0]?.host ?? "" };
   await followBlock("troubleshooting", "explain agent", values);
 });
 
-test("the runbook of a bad release brings hosts back, to an archive that the restore had dropped", async () => {
+test("the runbook for a bad release rolls hosts back to an archive that the restore had dropped", async () => {
   await follow(await runbook("troubleshooting", "A bad release"), { FLEET: "demo" });
   await poll(states).toEqual(["superseded", "succeeded", "rolled_back"]);
   expect(begun()).toEqual(onEveryHost(AFTER_RESTORE, AFTER_BACKUP));
 });
 
-test("the runbooks of stolen tokens shut out whoever has them", async () => {
+test("the runbooks for stolen API and enrollment tokens revoke their access", async () => {
   const made = await myrctl(["tokens", "create", "api", "stolen", "--role", "viewer", "--json"], it.env);
   const { id, token } = JSON.parse(made.out) as { id: string; token: string };
   const thief = { ...it.env, MYRIARCH_TOKEN_FILE: join(it.root, "stolen") };

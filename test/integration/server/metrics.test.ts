@@ -1,4 +1,4 @@
-/** Metrics that are derived from the database, and that alerts and dashboard use only existing metrics. */
+/** Tests the metrics derived from the database, and checks that alerts and dashboard use only existing metrics. */
 import { readFileSync } from "node:fs";
 import pg from "pg";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -64,7 +64,7 @@ beforeAll(async () => {
   await recordSync(pool, await readGitopsState(pool), { kind: "failed", message: "away" }, new Date());
   metrics = createMetrics({ ...facts, pool });
   metrics.answered({ method: "GET", route: "/api/v1/agents/:uid", status: 404, seconds: 0.02 });
-  // A scrape gives the database five seconds.
+  // Retry, because a scrape omits the database's metrics if they take more than five seconds.
   text = await eventually("a scrape with the database", async () => {
     const scraped = await metrics.read();
     return scraped.includes("\nmyriarch_database_up 1\n") && scraped;
@@ -96,7 +96,7 @@ test.each([
   ['myriarch_offers_open{kind="package",state="waiting"}', 3],
   ['myriarch_git_state{state="error"}', 1],
   ['myriarch_git_state{state="ok"}', 0],
-  // a fetch that failed later does not count
+  // The later failed fetch does not change this timestamp.
   ["myriarch_git_fetched_timestamp_seconds", FETCHED.getTime() / 1_000],
   ["myriarch_git_applied_timestamp_seconds", undefined],
   ['myriarch_artifacts{state="lost"}', 1],
@@ -110,7 +110,7 @@ test.each([
   ["myriarch_opamp_connections", 3],
   ['myriarch_opamp_messages_total{kind="plain"}', 70],
   ['myriarch_http_request_duration_seconds_count{method="GET",route="/api/v1/agents/:uid",status="4xx"}', 1],
-])("%s is %s", (series, value) => {
+])("the series %s has the value %s", (series, value) => {
   expect(valueOf(series)).toBe(value);
 });
 function waiting(fleet: string, reason: string): string {
@@ -126,7 +126,7 @@ test("agent counts match the web UI", async () => {
     expect(valueOf(`myriarch_agents{what="${what}"}`), what).toBe(count);
 });
 
-test("alerts and dashboard name metrics that API, worker and depot have", async () => {
+test("alerts and dashboard use only metrics that the API, worker or depot exports", async () => {
   const depot = await createTestNode();
   const ofWorker = await createWorkerMetrics().registry.metrics();
   const names = namesOf(`${text}\n${ofWorker}\n${await (await nodeMetrics(depot.node)).metrics()}`);

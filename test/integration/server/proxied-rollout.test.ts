@@ -1,5 +1,5 @@
 /**
- * An installation whose server and host have no way out but a real tinyproxy. Both run with name resolution of their own:
+ * An installation whose server and host can connect out only through a real tinyproxy. Name resolution enforces this:
  * only the proxy resolves Git, the mirror, TUF, the receivers and the server, and only the server resolves its depot.
  */
 import { once } from "node:events";
@@ -100,7 +100,7 @@ test.skipIf(!canRunProxy())(
     onEnd(() => proxy.stop());
     const files = { ...identity, ca: authority.ca, "tuf-root": tuf.root, secret: SECRET };
     for (const [name, content] of Object.entries(files)) await writeFile(at(name), content, { mode: 0o600 });
-    // SSL_CERT_FILE is the system's CA store.
+    // SSL_CERT_FILE stands in for the system's CA store.
     const env = { https_proxy: proxy.url, HTTP_PROXY: proxy.url, SSL_CERT_FILE: at("ca"), GIT_SSL_CAINFO: at("ca") };
 
     const [controlUrl, readUrl] = [named(it.depot.controlUrl, "depot"), named(it.depot.readUrl, "depot")];
@@ -192,7 +192,7 @@ test.skipIf(!canRunProxy())(
     const { rows } = await it.db.pool.query("select analysis from waves where n > 0 and state = 'ended'");
     expect(rows).toMatchObject([{ analysis: [{ state: "passed" }] }]);
     await until("a notification arrived", () => sites.visits.includes("hooks /"));
-    // The first check ran before there was a fleet.
+    // Wake release discovery, because its first check ran before any fleet existed.
     await it.client.workflow.getHandle(WORKFLOW_IDS.releaseDiscovery).signal(poke, { cause: "test" });
     await until("releases were discovered", () => sites.visits.includes("releases /"));
     await until("spans arrived", () => traces.spans.length > 0);

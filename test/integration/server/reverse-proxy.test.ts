@@ -22,7 +22,7 @@ import { enroll, startReplicas, type Replicas } from "../../support/processes/re
 
 const SITE = fileURLToPath(new URL("../../../deploy/proxy/nginx.conf", import.meta.url));
 const hasNginx = spawnSync("nginx", ["-v"]).status === 0;
-/** Another address of this machine than that of the proxy, which is the only one that replicas believe. */
+/** A loopback address that differs from the proxy's. Replicas trust forwarded headers only from the proxy's address. */
 const CLIENT = "127.0.0.2";
 const MIB = 1024 ** 2;
 const FORGED = "198.51.100.7";
@@ -41,7 +41,7 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
     db = await createTestDatabase();
     authority = await createTestAuthority();
     folder = await mkdtemp(join(tmpdir(), "myriarch-nginx-"));
-    await chmod(folder, 0o711); // started by root, its workers are somebody else
+    await chmod(folder, 0o711); // If root starts nginx, its workers run as another user.
     ports = { plain: await lowPort(), tls: await lowPort() };
     replicas = await startReplicas({
       databaseUrl: db.url,
@@ -115,7 +115,7 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
     });
   const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
 
-  it("an event arrives at once, not when a buffer is full, over HTTP/2 as browsers speak it", async () => {
+  it("a server-sent event arrives over HTTP/2 at once, without buffering", async () => {
     const session: ClientHttp2Session = connect(`https://127.0.0.1:${ports.tls}`, { ca: authority.ca });
     try {
       const stream = session.request({ ":path": "/api/v1/events", ...bearer(apiToken) });
@@ -123,7 +123,7 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
       stream.setEncoding("utf8").on("data", (part: string) => (text += part));
       await eventually("the first sign of life", () => text.includes("event: ping"));
       await appendEvent(db.pool, "rollout:demo/1", { k: 4711 });
-      // Nothing follows it that could fill a buffer: a ping has sixty bytes, and comes every 15 seconds.
+      // No later data could flush a buffered event: a ping is only 60 bytes, and comes every 15 seconds.
       await eventually("the event", () => text.includes('"k":4711'));
     } finally {
       session.destroy();
@@ -148,16 +148,16 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
   it("the replicas enforce the size limits of messages and archives", async () => {
     const headers = { ...bearer(await enroll(db.pool, "polls")), "content-type": "application/x-protobuf" };
     const message = await ask("POST", "/v1/opamp", headers, new Uint8Array(17 * MIB));
-    // That of nginx would be a page, which no agent reads.
+    // The 413 must come from the replica. nginx would send an HTML page, which agents cannot parse.
     expect([message.status, message.headers["content-type"]]).toEqual([413, "application/x-protobuf"]);
-    // Refused for its role by the replica, before anything of the body was sent.
+    // A 403 for the token's role shows that nginx passed the request on without waiting for its body.
     const large = { ...bearer(apiToken), "content-length": 1024 * MIB };
     expect((await ask("PUT", `/api/v1/uploads/${"0".repeat(64)}/x.tar.gz?offset=0`, large)).status).toBe(403);
   });
 
   it("agents connect to both replicas; if one is killed, its agent moves and requests continue", async () => {
     const rows = [await startAgent("web-1"), await startAgent("web-2")];
-    // The second went to the replica that had fewer.
+    // nginx sent the second agent to the replica with fewer connections.
     expect(new Set(rows.map((row) => row["replica"])).size).toBe(2);
     await replicas.all[0].kill();
     const reads = await Promise.all(Array.from({ length: 10 }, () => ask("GET", "/api/v1/me", bearer(apiToken))));
@@ -169,7 +169,7 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
     });
   });
 
-  /** Resolves with its row once it is connected. */
+  /** Starts an agent that connects through nginx. Resolves with its database row once it is connected. */
   async function startAgent(host: string): Promise<AgentRow> {
     const agentDescription = description({ "service.name": "otelcol" }, { "host.name": host });
     const state = { agentDescription, health: health(true) };

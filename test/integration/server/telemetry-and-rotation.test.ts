@@ -76,7 +76,7 @@ async function deliver(replica: string, secret: string, after?: string): Promise
 }
 
 const onBoth = <T>(ask: (replica: string) => Promise<T>): Promise<T[]> => Promise.all(it.replicas.map(ask));
-/** Without the fleet's catch-up, which runs the same activities as a wave. */
+/** The spans of the commit's trace, except those of the catch-up, which runs the same activities as a wave. */
 const trace = () =>
   it.spans.filter(
     ({ traceId, attributes }) => commit.startsWith(traceId) && attributes["myriarch.rollout"] !== "demo/0",
@@ -115,7 +115,7 @@ test("log lines carry the ids of their spans", async () => {
   });
 });
 
-test("the worker serves what Temporal's SDK measured, with all labels", async () => {
+test("the worker exports the metrics of Temporal's SDK, with no empty labels", async () => {
   const text = await (await fetch(String(it.logged("serving metrics")[0]?.["metrics"]))).text();
   const names = createWorkerMetrics()
     .registry.getMetricsAsArray()
@@ -125,7 +125,7 @@ test("the worker serves what Temporal's SDK measured, with all labels", async ()
   expect(text).not.toMatch(/^myriarch_temporal.*=""/m);
 });
 
-/** A download that stays open for the whole test, as that of a slow host would. Returns who asks for it. */
+/** Opens a package offer for the whole test. Returns a function that downloads it with a token signed by `key`. */
 async function openDownload(): Promise<(replica: string, key: string) => Promise<number>> {
   const { rows } = await it.pool.query<{ id: string; file: string }>("select id, file_name as file from artifacts");
   const [{ id, file } = { id: "", file: "" }] = rows;
@@ -140,10 +140,10 @@ async function openDownload(): Promise<(replica: string, key: string) => Promise
   };
 }
 
-/** Three server processes follow the key and both depot tokens, three depots both tokens. */
+/** Reloads per rotation: three server processes reload the key and both depot tokens, and three depots both tokens. */
 const RELOADS = 3 * 3 + 3 * 2;
 
-/** Writes all four files, and sends requests that depend on them until every process has taken them over. */
+/** Writes all four files, and sends requests that depend on them until every process has reloaded them. */
 async function rotateTo(text: (name: keyof Secrets) => string, download: (replica: string) => Promise<number>) {
   const before = it.logged("secret reloaded").length;
   for (const name of NAMES) await writeFileWhole(it.secretFiles[name], `${text(name)}\n`, 0o600);
@@ -189,7 +189,7 @@ test("key, depot tokens and webhook secret are rotated and no request fails", { 
   }
   for (const { uid } of await api.collectors())
     expect(await api.get(`/api/v1/agents/${uid}/config`)).toMatchObject({ effective: { files: [{}] } });
-  // Needs the new tokens in the worker, and offers signed with the new key.
+  // This rollout succeeds only if the worker has the new depot tokens and offers are signed with the new key.
   await push("0.162.0");
   await reaches(2, "succeeded");
 });

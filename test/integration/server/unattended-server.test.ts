@@ -98,7 +98,7 @@ async function expectEscapedReason(): Promise<void> {
   expect(await exported.text()).toContain(String.raw`\u009b2J`);
 }
 
-test("server and depot serve a renewed certificate, but never half of a pair", async () => {
+test("server and depot serve a renewed certificate, but only once both certificate and key are replaced", async () => {
   const authority = await createTestAuthority();
   const issue = (commonName: string) => authority.issue({ commonName, ip: ["127.0.0.1"] });
   const [old, renewed] = [await issue("old"), await issue("renewed")];

@@ -17,7 +17,7 @@ export type Cluster = Client & {
   load(image: string): Promise<unknown>;
 };
 
-/** The settings for scores and limits avoid CAP_SYS_RESOURCE, which a machine may not grant. */
+/** The settings for OOM scores and open files avoid the need for CAP_SYS_RESOURCE, which a machine may not grant. */
 const nodeFiles = (maxOpenFiles: number): Record<string, string> => ({
   "containerd.toml": `version = 2
 [plugins."io.containerd.grpc.v1.cri"]
@@ -48,7 +48,7 @@ cni = { bin_dir = "/tools/runtime/usr/lib/cni", conf_dir = "/etc/cni" }
     volumePluginDir: "/var/lib/volume-plugins",
     oomScoreAdj: 0,
     maxOpenFiles,
-    // The machine's disk and memory are not the node's own.
+    // Turn off eviction, because the node shares its disk and memory with the rest of the machine.
     evictionHard: { "memory.available": "0%", "nodefs.available": "0%", "imagefs.available": "0%" },
     imageGCHighThresholdPercent: 100,
   }),
@@ -121,7 +121,7 @@ async function startComponents(node: Node): Promise<void> {
   );
 }
 
-/** The cluster has no provisioner. */
+/** Creates local PersistentVolumes in advance, because the cluster has no provisioner. */
 async function addVolumes(client: Client, node: Node): Promise<void> {
   const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: [NODE.name] }];
   for (let n = 0; n < CLAIMS; n++) {

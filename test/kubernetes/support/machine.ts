@@ -15,7 +15,7 @@ import { buildKubernetesCollector } from "../../support/processes/go-peers.ts";
 
 const VARIABLE = "TEST_NODE";
 const CONTROLLERS = ["blkio", "cpu", "cpuacct", "cpuset", "devices", "freezer", "memory", "pids"];
-/** What a kubelet, kube-proxy or a network plugin would change. */
+/** The kernel settings that a kubelet, kube-proxy or a network plugin would change. */
 const SETTINGS = [
   "/proc/sys/vm/{overcommit_memory,panic_on_oom}",
   "/proc/sys/kernel/{panic,panic_on_oops,hostname,keys/*}",
@@ -51,7 +51,7 @@ function ownCgroups(): string[] {
   });
 }
 
-/** The result lists the settings that have changed since this call. */
+/** Returns a function that lists the kernel settings that have changed since this call. */
 function rememberSettings(): () => string[] {
   const read = (file: string): string => readFileSync(file, "utf8").trim();
   const before = globSync(SETTINGS).map((file) => ({ file, value: read(file) }));

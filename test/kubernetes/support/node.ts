@@ -1,4 +1,4 @@
-/** An isolated node without programs. A veth pair connects it to the box, and it has no other route. */
+/** An isolated node on which nothing runs yet. Its only network route is a veth pair to the test sandbox (the box). */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { logTail, type Child } from "../../../src/embedded/child.ts";
@@ -37,7 +37,7 @@ export async function openNode(onEnd: OnEnd): Promise<Node> {
   const script = join(import.meta.dirname, "isolate.sh");
   const init = await startAt(place, "init", ["bash", script, root, `${cgroupPrefix}-${basename(root)}`, ...tools]);
   const programs: Child[] = [init];
-  // The end of the first process ends all others, and with them the node's mounts and firewall rules.
+  // Killing the node's PID 1 kills all its processes, which also removes its mounts and firewall rules.
   onEnd(() => killGroup(init).then(() => Promise.all(programs.map(({ exited }) => exited))));
   const checkPrograms = (): void => {
     const ended = programs.find((program) => program.exit() !== undefined);
@@ -63,7 +63,10 @@ export async function openNode(onEnd: OnEnd): Promise<Node> {
   return node;
 }
 
-/** Runs before anything else, and enters the node in the same way as the kubelet. */
+/**
+ * Throws if the node shares a namespace or can write to this machine. Runs before any program, and enters the node as
+ * the kubelet does.
+ */
 async function checkIsolation(node: Node): Promise<void> {
   const links = "readlink /proc/self/ns/{mnt,net,pid,uts,ipc,cgroup}";
   const own = (await sh(links)).split("\n");
@@ -78,7 +81,7 @@ find /usr /tools/* -maxdepth 0 -writable`,
 
 async function connect(node: Node, pid: string, onEnd: OnEnd): Promise<void> {
   await sh(`ip link add node type veth peer name eth0 netns ${pid}`);
-  // The kernel would remove it too late for the next node.
+  // Delete the link explicitly, because the kernel would remove it too late for the next node.
   onEnd(() => sh("ip link delete node || [ ! -e /sys/class/net/node ]"));
   await sh(`ip address add ${BOX_END}/24 dev node; ip link set node up
 for network in ${PODS} ${SERVICES}; do ip route add $network via ${NODE.address}; done`);

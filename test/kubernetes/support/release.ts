@@ -57,12 +57,12 @@ export class Release {
     return this.world.ready(this.name, count);
   }
 
-  /** Waits until the pods are gone. */
+  /** Deletes the pods, and waits until they are gone. */
   remove(...pods: Pod[]): Promise<string> {
     return this.kubectl(`delete pod ${pods.map(({ metadata }) => metadata.name).join(" ")}`);
   }
 
-  /** The export in which a record arrives that is sent to this pod. */
+  /** Sends a record to this pod, and returns the body of the export that brings it to the backend. */
   exportOf(pod: Pod): Promise<string> {
     return deliver(this.world.site, pod.status.podIP);
   }
@@ -71,7 +71,7 @@ export class Release {
     return run(["kubectl", "-n", "otel", "exec", metadata.name, "-c", "collector", "--", "sh", "-c", script]);
   }
 
-  /** The version of the collector that is running in the pod, which the server need not know. */
+  /** Asks the pod's running collector binary for its version, without relying on the server. */
   runningVersion(pod: Pod): Promise<string> {
     return this.exec(
       pod,

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 20_000;
 export type Kind = "grpc" | "keep-alive" | "one-shot";
 export type Outcome = {
   sent: number;
-  /** Each record counts once. */
+  /** Distinct records that the backend received. Duplicates count once. */
   received: number;
   /** Requests of `one-shot` senders that failed. The Service must only lead to pods that accept them. */
   refused: string[];
@@ -30,7 +30,7 @@ export type Outcome = {
   lowestEndpoints: number;
 };
 export type Senders = {
-  /** Stops, waits for the records that are on their way, and prints the result. */
+  /** Stops sending, waits for the records in transit, and prints the outcome. */
   stop(): Promise<Outcome>;
   abort(): Promise<void>;
   /** Waits until about 50 requests in a row of every sender have arrived, from now on. */
@@ -136,7 +136,7 @@ async function keepSending(kind: Kind, { address, id, counts, signal }: Run): Pr
   transport.close();
 }
 
-/** The result gives the numbers of the records that the backend has so far. */
+/** Returns a function that gives the sequence numbers of the records that the backend has received so far. */
 function receivedBy({ site }: World, id: string): () => Set<number> {
   const [numbers, pattern] = [new Set<number>(), new RegExp(`${id}-(\\d+);`, "g")];
   let read = 0;

@@ -1,4 +1,7 @@
-/** Checks at rest that nothing is missing: first configurations, returns, reverts, catch-up, and a rollback's count. */
+/**
+ * At each `rest` event, checks that hosts have received the first configurations, rollbacks, reverts and catch-ups due
+ * to them, and that `notRolledBack` is correct.
+ */
 import { MINUTE_MS } from "../support/clock.ts";
 import { acceptsVersion } from "../support/hosts.ts";
 import { configText, isInWindow } from "../support/repository.ts";
@@ -14,7 +17,7 @@ const textOf = ({ host, good }: HostRecord): string => `${host.name} runs ${stat
 
 export class Arrivals {
   readonly #context: Context;
-  /** Hosts for which Git asked for more than their good state at the last rest. */
+  /** Hosts whose desired state differed from their last known good state at the last `rest` event. */
   #changing: HostRecord[] = [];
   #reverting: HostRecord[] = [];
 
@@ -48,7 +51,7 @@ export class Arrivals {
     const { host, fleet, good } = record;
     if (host.config !== null || fleet?.catchUp !== "free" || world.catchUpOf(fleet.spec.fleet)?.holds.operator) return;
     if (host.isAdopted === true) return;
-    // After a failed first configuration it is no longer new, and waits for its wave.
+    // After a failed first configuration a host is no longer new, and waits for its wave.
     if (world.receipts.some((one) => one.host === host && one.config === null)) return;
     const others = members.hostsOf(fleet);
     if (good.config === null) {
@@ -87,7 +90,7 @@ export class Arrivals {
     if (fleet === undefined || !this.#mayCatchUp(fleet) || world.revoked.has(good.version) || !host.isHealthy) return;
     if (history.newestOf(fleet)?.shown.state !== "succeeded" || !history.isAtGood(fleet) || record.undone.length > 0)
       return;
-    // A host that has just connected is measured first.
+    // A host that has just connected waits until it has a data flow baseline.
     if (fleet.spec.policy.dataFlow !== undefined && world.clock.ms() < host.connectedMs + BASELINE_MS) return;
     if (!isSameState(host, good) && host.version <= good.version)
       throw new Violation(4, "a host that is back was not updated", textOf(record));
@@ -100,7 +103,10 @@ export class Arrivals {
     return catchUp === "free" && !(shown && isHeld(shown)) && !world.isFrozen && isWindowOpen;
   }
 
-  /** Every host that still runs an undone value is counted, and none that has returned before a newer change reached it. */
+  /**
+   * `notRolledBack` must count every host that still runs a rolled-back value or got a newer change first, and no host
+   * that was rolled back.
+   */
   #checkCount(rollout: Rollout, count: number | undefined): void {
     const { members, reached } = this.#context;
     if (count === undefined) return;

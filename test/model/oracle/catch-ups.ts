@@ -10,9 +10,9 @@ const carriesTraffic = ({ config, isAdopted }: Host): boolean => config !== null
 
 export class CatchUps {
   readonly #context: Context;
-  /** The attempts that were sent to hosts that carried traffic, and healthy ones at that. */
+  /** Keys of the attempts that were sent to healthy hosts that carried traffic. */
   readonly #risky = new Set<string>();
-  /** The attempts that were waiting when another one failed, with that host. */
+  /** Maps each attempt that was pending when another one failed to the name of the failed host. */
   readonly #stopped = new Map<string, string>();
 
   constructor(context: Context) {

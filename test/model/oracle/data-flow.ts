@@ -12,12 +12,12 @@ import { Violation } from "./violation.ts";
  */
 type Loss = { offer: Receipt["offer"]; minutes: number; isShared: boolean };
 
-/** Reports of this length are a baseline, and decide a check. */
+/** This many minutes of reports are enough for a baseline, and for a check's verdict. */
 const CLEAR_MINUTES = 4;
 
 export class DataFlow {
   readonly #context: Context;
-  /** Hosts with enough reports, up to now, of a configuration that delivers. */
+  /** Hosts that have a current baseline with a configuration that delivers. */
   readonly #delivering = new Set<Host>();
   readonly #losses = new Map<Host, Loss>();
   readonly #hasLost = new Set<string>();
@@ -82,7 +82,7 @@ export class DataFlow {
     const where = `${host.name} in ${nameOf(offer)}`;
     // The check never delays a rollback or a successor, and ends when the host leaves.
     const isOver = rollout?.ending === "rollback" || rollout?.ending === "supersede" || !world.hosts.includes(host);
-    // A loss that control hosts share holds the rollout, and fails no host.
+    // A loss that comparison hosts share holds the rollout, and fails no host.
     const isHeldForIt = isShared && rollout?.holds.data_flow !== undefined;
     // A catch-up follows the policy in Git.
     const isGateRemoved = offer.n === 0 && members.fleet(offer.fleet)?.spec.policy.dataFlow === undefined;

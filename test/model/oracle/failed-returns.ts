@@ -1,4 +1,4 @@
-/** The rules of docs/guides/rollback.md for hosts on which the earlier state fails. */
+/** The rules of docs/guides/rollback.md for hosts on which the rollback target fails. */
 import { nameOf, type ShownRollout, type ShownTarget } from "../support/screen.ts";
 import type { HostRecord } from "./records.ts";
 
@@ -6,16 +6,18 @@ const hasFailed = ({ phase }: ShownTarget): boolean => phase === "failed" || pha
 const keyOf = (rollout: ShownRollout, { host, attempt }: ShownTarget): string =>
   `${nameOf(rollout)}/${host}/${attempt}`;
 
-/** A rollback or a revert pauses only when at least three hosts have failed, and more than have returned. */
+/** A rollback or a revert pauses only when at least three hosts have failed, and more have failed than succeeded. */
 export function looksBroken({ targets, ending }: ShownRollout): boolean {
   const returns = targets.filter(({ direction }) => ending !== "rollback" || direction === "back");
   const failures = returns.filter((one) => hasFailed(one) || one.isRegressed).length;
   return failures >= 3 && failures > returns.filter(({ phase }) => phase === "succeeded").length;
 }
 
-/** While a rollback has a failed return, `retry` repeats that rollback. */
+/** Tracks hosts whose rollback failed. While a rollback has such a host, `retry` repeats the rollback. */
 export class FailedReturns {
-  /** Failed attempts of catch-ups, and the skipped returns that they stood in for. */
+  /**
+   * Keys of the failed rollback attempts of catch-ups, and of the same hosts' cancelled attempts that they replaced.
+   */
   readonly #failed = new Set<string>();
 
   note(rollouts: readonly ShownRollout[]): void {

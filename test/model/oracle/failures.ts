@@ -8,10 +8,10 @@ import { differenceOf, stateOf, type State } from "./state.ts";
 const keyOf = (rollout: { fleet: string; n: number }, host: string, attempt: number | null): string =>
   `${nameOf(rollout)}/${host}/${attempt}`;
 
-/** Keeps `HostRecord.failure`. */
+/** Keeps `HostRecord.failure` up to date. */
 export class Failures {
   readonly #context: Context;
-  /** What each attempt in flight is to change. */
+  /** By attempt key, the parts of the host's state that the attempt is meant to change. */
   readonly #goals = new Map<string, Partial<State>>();
   readonly #ended = new Set<string>();
 
@@ -48,7 +48,7 @@ export class Failures {
     const { history } = this.#context;
     const rollout = history.find(shown);
     if (rollout !== undefined) return direction === "back" ? record.dueState : stateOf(rollout.commit);
-    // While a rollout runs, a new host gets its first configuration alone.
+    // While a rollout runs, a new host gets only its first configuration, without a version.
     const newest = history.newestOf(record.fleet);
     const isRollingOut =
       newest !== undefined && isOpen(newest.shown) && newest.shown.ending === null && !newest.isRevert;

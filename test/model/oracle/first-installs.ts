@@ -38,7 +38,7 @@ export class FirstInstalls {
     const fleet = this.#fleetOf(host);
     if (fleet === undefined || fleet.goods.length === 0) return;
     const { version } = fleet.good;
-    // A rollout of that version which is held, or has ended badly, stops its installs too.
+    // A held or unsuccessful rollout of that version also stops first installs of it.
     const { shown, commit } = history.newestOf(fleet) ?? {};
     const isStopped = shown !== undefined && (isOpen(shown) ? isHeld(shown) : shown.state !== "succeeded");
     if (this.#obstacleOf(host, fleet, version) !== undefined) reached.add("a first install had to wait");

@@ -13,10 +13,13 @@ import { Violation } from "./violation.ts";
 type Progress = {
   receivers: Set<Host>;
   approvers: Set<string>;
-  /** Waves that a person approved, that had a healthy success at their end, or whose lack of one a person overrode. */
+  /**
+   * `approved` has the waves that an operator approved. `proven` has those that ended with a healthy updated host, or
+   * whose missing evidence an operator overrode.
+   */
   approved: Set<number>;
   proven: Set<number>;
-  /** When the first host of each wave had the change. */
+  /** By wave index, the time at which the wave's first host applied the change. */
   appliedMs: Map<number, number>;
   members: Map<number, Set<string>>;
   /** Hosts that were unhealthy when they got their latest offer. */
@@ -53,7 +56,7 @@ export class Gates {
     if (!appliedMs.has(k)) appliedMs.set(k, this.#world.clock.ms());
   }
 
-  /** A host begins to receive the change of this rollout. */
+  /** Called when a host starts to receive this rollout's change. Throws if a gate was skipped. */
   check(rollout: Rollout, receipt: Receipt): void {
     const { receivers, approvers, approved } = this.#of(rollout);
     const { waves } = rollout.commit.policy;
@@ -73,7 +76,7 @@ export class Gates {
     this.#checkEarlierWaves(rollout, k, where);
     for (const { parts, untilMs, of } of this.#unfinished) {
       const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
-      // Once its hosts are gone, nothing is left to observe, and the successor begins with a canary of its own.
+      // A bake no longer applies once its hosts have left the fleet. The successor then starts with its own canary.
       if (of.fleet !== rollout.fleet || !this.#hostsOf(of).some((one) => this.#of(of).receivers.has(one))) continue;
       // The hosts of that bake may receive the change again, after a rollback.
       if (spreads && !this.#of(of).receivers.has(host) && of !== rollout && this.#world.clock.ms() < untilMs)
@@ -139,7 +142,7 @@ export class Gates {
       if (of.shown.waves.at(-1)?.state === "baking") continue;
       this.#unfinished.push({ parts: partsOf(stateOf(of.commit), of.fleet.good), untilMs: Date.parse(until), of });
     }
-    // A successor that drops a part has no reason to keep its bake, and a later one begins anew with a canary.
+    // A part that Git no longer has needs no bake. If a later commit adds it again, it starts over with a canary.
     for (const bake of this.#unfinished)
       bake.parts = bake.parts.filter((part) => carries(stateOf(bake.of.fleet.spec), part));
   }
@@ -155,7 +158,7 @@ export class Gates {
       isSameState(host.config === null || isVersionOnly(host) ? { ...host, config: desired.config } : host, desired);
     const members = this.#world.hosts.filter(({ name }) => this.#membersOf(rollout, k).has(name));
     if (members.some((host) => host.isConnected && host.isHealthy && runsIt(host))) return true;
-    // A later wave that reached only hosts that were unhealthy before relies on an earlier one.
+    // If a wave reached only hosts that were already unhealthy, the evidence of an earlier wave counts for it.
     const { receivers, unhealthy, proven } = this.#of(rollout);
     const tried = members.filter((host) => receivers.has(host));
     return tried.length > 0 && tried.every(({ name }) => unhealthy.has(name)) && [...proven].some((j) => j < k);

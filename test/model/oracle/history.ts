@@ -1,6 +1,6 @@
 /**
- * Keeps each host's last known good state and stops, from commits, controls and the screen. Written from docs/guarantees.md
- * and docs/guides/rollback.md; it shares no code with the engine.
+ * Derives each host's last known good state and stops from commits, controls and the rollouts that users see (`screen`
+ * events). Written from docs/guarantees.md and docs/guides/rollback.md; it shares no code with the engine.
  */
 import type { Receipt } from "../support/hosts.ts";
 import { isSameConfig, type Git } from "../support/repository.ts";
@@ -15,7 +15,7 @@ export class History {
   readonly rollouts: Rollout[] = [];
   readonly #members: Membership;
   readonly #commits = new Map<string, Git>();
-  /** Who caused the endings that the next screen shows. */
+  /** Whether a user or the server caused the aborts and rollbacks in the next `screen` event. */
   #endedBy: StopKind = "automatic";
 
   readonly #returns = new FailedReturns();
@@ -32,7 +32,9 @@ export class History {
     return this.rollouts.findLast((one) => one.fleet === fleet);
   }
 
-  /** Git asks for the last known good state of every host in the fleet. */
+  /**
+   * Whether `desired` equals the last known good state of every host in the fleet, or of the fleet if it has no hosts.
+   */
   isAtGood(fleet: FleetRecord, desired = stateOf(fleet.spec)): boolean {
     const hosts = this.#members.hostsOf(fleet);
     return (hosts.length > 0 ? hosts : [fleet]).every(({ good }) => isSameState(good, desired));
@@ -157,7 +159,7 @@ export class History {
           one.stops = one.stops.filter(({ why }) => why !== `${hold} in ${name}`);
     for (const hold of ["threshold", "no_evidence", "data_flow"] as const)
       if (shown.holds[hold] && !before.holds[hold]) this.#stop(rollout, "automatic", `${hold} in ${name}`);
-    // The server's own pause, for offline hosts, says nothing against the change.
+    // The server's own pause for offline hosts is not a stop, because it is no evidence against the change.
     const isPaused = ({ holds }: ShownRollout): boolean => (holds.operator?.by ?? "system") !== "system";
     if (isPaused(shown) && !isPaused(before) && shown.ending !== "rollback") this.#stop(rollout, "user", shown.reason);
     const hasFailedHost = shown.targets.some(({ phase }) => phase === "failed" || phase === "rolled_back");
@@ -216,12 +218,12 @@ export class History {
     const ofFleet = all.flatMap((one) => partsOf(stateOf(one.commit), fleet.goodBefore(rollout)));
     for (const record of this.#members.hosts) {
       for (const one of all) record.overtaken.delete(one);
-      // A former target returns whichever fleet gave it the change.
+      // A former target is rolled back too, no matter which fleet gave it the change.
       for (const [one, at] of record.fleet === fleet ? [] : record.targetedAt)
         if (all.includes(one) && record.indexOf(one) < 0 && at <= record.goods.length) record.reachedAt.set(one, at);
       const own = all.filter((one) => record.indexOf(one) >= 0 || one.receivers.has(record.host));
       const parts = own.flatMap((one) => partsOf(stateOf(one.commit), record.goodBefore(one))).flatMap(singleValues);
-      // A host whose attribute has moved it in counts as reached by the change that it brought along.
+      // A host that moved in by its own attribute and already runs the change counts as reached by it.
       if (record.fleet === fleet && !record.isMoving)
         parts.push(...ofFleet.filter((part) => carries(record.host, part)));
       if (record.fleet === fleet || parts.some((part) => carries(record.host, part) || carries(record.next, part))) {
@@ -245,7 +247,7 @@ export class History {
 
   #prove(fleet: FleetRecord, by?: Rollout): void {
     const hosts = this.#members.hostsOf(fleet);
-    // A state is good only where hosts have proved it. A fleet's first one has nothing to replace.
+    // A state becomes last known good only if a host has run it. A fleet's first state is exempt, as it replaces none.
     const hasWitness =
       hosts.some(({ host }) => host.config !== null) ||
       by?.shown.targets.some(({ phase }) => phase === "succeeded") === true;
