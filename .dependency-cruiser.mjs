@@ -36,11 +36,11 @@ export default {
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg"], dependencyTypesNot: ["type-only"] },
     },
     { name: "no-cycles", severity: "error", comment: "Type-only imports count too. Move the shared type or function to a file that both sides import.", from: {}, to: { circular: true } },
-    only("domain-decides", "domain", [], "Decisions are pure: they load no other storey."),
+    only("domain-decides", "domain", [], "Decisions are pure: they load no other layer."),
     {
       name: "domain-has-no-effects",
       severity: "error",
-      comment: "Domain takes clock, chance and data as arguments; only zod, yaml, liquidjs, semver, luxon, re2js, ignore, diff and pure crypto are allowed.",
+      comment: "Domain takes time, randomness and data as arguments; only zod, yaml, liquidjs, semver, luxon, re2js, ignore, diff and pure crypto are allowed.",
       from: { path: "^src/domain/", pathNot: "\\.test\\.ts$" },
       to: { dependencyTypesNot: ["local", "type-only"], pathNot: "(^|node_modules/)(zod|yaml|liquidjs|semver|luxon|re2js|ignore|diff|@noble)(/|$)|^src/" },
     },
@@ -77,7 +77,7 @@ export default {
     never("server-is-a-root", "^src/(?!bin/|server/|demo/|standalone/)", "^src/server/", "src/server wires the server's parts together; no part loads it."),
     {
       name: "pages-talk-to-the-api",
-      comment: "Pages load nothing of the server: words and types only by `import type`, everything else comes by /api/v1. They share the list of invisible characters, which imports nothing.",
+      comment: "The web UI imports only types from the server, and gets everything else from /api/v1. It shares the list of invisible characters, which imports nothing.",
       severity: "error",
       from: { path: "^web/", pathNot: "\\.test\\.ts$" },
       to: { path: "^(src|scripts|test|bench|chaos)/", pathNot: "^src/(client/|domain/text/unshown\\.ts$)", dependencyTypesNot: ["type-only"] },
