@@ -35,7 +35,7 @@ beforeEach(async () => {
   await report(second, "ADDRESS");
 });
 
-/** Updaters confirm their reports, and the API sweeps. */
+/** Answers the updaters' pending requests, and runs the sweep that retries hosts whose references now resolve. */
 async function sweep() {
   for (let round = 0; round < 3; round++) {
     await database.pool.query("update host_requests set response = '{}'");
@@ -57,14 +57,17 @@ test("a new host gets its first configuration once it has the variable, and dela
   expect(first.config?.batch).toBe(102);
 });
 
-test.each(["pause", "abort"] as const)("that retry does not lift an operator's %s", async (control) => {
-  await world.commit(CHANGE);
-  await sweep();
-  await accept(control, { on: world.catchUp });
-  await report(first, "ADDRESS");
-  await sweep();
-  expect(first.config).toBeNull();
-});
+test.each(["pause", "abort"] as const)(
+  "the automatic retry after a variable appears does not override an operator's %s",
+  async (control) => {
+    await world.commit(CHANGE);
+    await sweep();
+    await accept(control, { on: world.catchUp });
+    await report(first, "ADDRESS");
+    await sweep();
+    expect(first.config).toBeNull();
+  },
+);
 
 test("a refused change waits for a retry, counts as untouched and can be rolled back", async () => {
   await world.commit({});
@@ -78,7 +81,7 @@ test("a refused change waits for a retry, counts as untouched and can be rolled 
   await accept("rollback");
 });
 
-test("a version waits for the host, not the server, while its updater is offline", async () => {
+test("a version change is explained as waiting for the host, not the server, while the updater is offline", async () => {
   await world.commit({});
   await database.pool.query("update agents set connected = false where uid = $1", [first.updaterUid]);
   await world.commit({ version: "0.161.0" });

@@ -29,7 +29,7 @@ const column = async (text: string): Promise<unknown[]> =>
 const rollouts = () => column("select n as it from rollouts where n > 0 and fleet = 'edge' order by n");
 const host = (index: number): Host => world.hosts[index] as Host;
 const running = (): unknown[] => [...new Set(world.hosts.map((one) => `${one.version} ${one.config?.batch}`))];
-/** Later than both the virtual clock and the database's own. */
+/** A time two days after both the virtual clock and the database's clock. */
 const later = (): Date => new Date(Math.max(world.clock.ms(), Date.now()) + 2 * DAY_MS);
 async function configure(...batches: number[]): Promise<void> {
   for (const batch of batches) await world.commit({ batch });
@@ -44,7 +44,7 @@ async function explainAll(): Promise<unknown[]> {
   }
   return all;
 }
-/** Deletes all that may go, and checks that `explain` and the audit log are as before. */
+/** Prunes all expired history, and checks that `explain` and the audit log are unchanged. */
 async function prune() {
   const read = async () => [await explainAll(), await column("select seq as it from audit order by seq")];
   const before = await read();
@@ -53,14 +53,14 @@ async function prune() {
   return deleted;
 }
 
-test("nothing is deleted without the setting, or before its time", async () => {
+test("nothing is deleted without a retention period, or before that period ends", async () => {
   await configure(101, 102, 103, 104);
   await pruneHistory(database.pool, {}, later());
   await pruneHistory(database.pool, { keepHistoryForMs: DAY_MS }, new Date(world.clock.ms()));
   expect(await rollouts()).toEqual([1, 2, 3, 4]);
 });
 
-test("old rollouts go in batches, and a rollback still returns to the last known good state", async () => {
+test("old rollouts are deleted in batches, and a rollback still returns to the last known good state", async () => {
   await configure(101, 102, 103, 104, 105);
   const batch = { rollouts: 1, rows: 100 };
   expect(await pruneHistory(database.pool, { keepHistoryForMs: DAY_MS, batch }, later())).toMatchObject({
@@ -71,7 +71,7 @@ test("old rollouts go in batches, and a rollback still returns to the last known
   expect(await rollouts()).toEqual([4, 5]);
   for (const table of ["waves", "targets", "attempts", "offers", "rollout_log"])
     expect(await column(`select distinct n as it from ${table} where n > 0 order by n`), table).toEqual([4, 5]);
-  // Of the catch-up, the two rollouts, and the state before the older one.
+  // One snapshot each for the catch-up, the two rollouts, and the state before the older rollout.
   expect(await column("select 1 as it from snapshots")).toHaveLength(4);
   const batches = String.raw`select substring(encode(body, 'escape') from '10\d')::int as it from configs order by 1`;
   expect(await column(batches)).toEqual([100, 103, 104, 105, null]); // the last is the base configuration
@@ -81,7 +81,7 @@ test("old rollouts go in batches, and a rollback still returns to the last known
   expect(running()).toEqual(["0.160.0 104"]);
 });
 
-test("the rollout that brought the running version stays, also for after a rollback", async () => {
+test("retention keeps the rollouts that installed the running version and the version that a rollback would restore", async () => {
   await world.commit({ version: "0.161.0" });
   await configure(101, 102, 103);
   await prune();
@@ -94,7 +94,7 @@ test("the rollout that brought the running version stays, also for after a rollb
   expect(await rollouts()).toEqual([5, 6, 7]);
 });
 
-test("the rollout that an offline host got last stays", async () => {
+test("retention keeps the last rollout that an offline host received", async () => {
   await configure(101);
   await world.setConnected(host(0), false);
   for (const batch of [102, 103, 104]) {
@@ -105,7 +105,7 @@ test("the rollout that an offline host got last stays", async () => {
   expect(await rollouts()).toEqual([1, 3, 4]);
 });
 
-test("a stop stays, also across a rename", async () => {
+test("retention keeps a stop, even after the fleet is renamed", async () => {
   await configure(101, 102, 103);
   await world.commit({ batch: 999, policy: APPROVED });
   await world.control("abort");
@@ -117,7 +117,7 @@ test("a stop stays, also across a rename", async () => {
   expect(running()).toEqual(["0.160.0 103"]);
 });
 
-test("a catch-up forgets deleted hosts and replaced attempts", async () => {
+test("retention removes deleted hosts and superseded attempts from a catch-up", async () => {
   const [gone, flaky] = [host(0), host(1)];
   await world.setConnected(gone, false);
   await world.delete(gone);
@@ -132,7 +132,7 @@ test("a catch-up forgets deleted hosts and replaced attempts", async () => {
   expect(await column("select attempt as it from offers where n = 0 order by attempt")).toEqual([1, 2]);
 });
 
-test("executor jobs go after their offers, and first installs with their updaters", async () => {
+test("executor jobs are pruned after their offers, and first-install offers once their updater is deleted", async () => {
   await configure(101, 102, 103);
   await database.pool.query(
     `with job as (insert into executor_jobs (fleet, n, executor, type, definition, params, direction, distribution, version,

@@ -39,7 +39,7 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
   test.each([
     ["its revert", good],
     ["an unrelated commit", { sampling: 2 }],
-  ])("is rolled back behind %s that waits for approval", async (_name, change) => {
+  ])("is rolled back while %s waits for approval", async (_name, change) => {
     const on = await succeed();
     await world.commit({ ...change, policy: ASKS_FIRST });
     await accept("rollback", { on });
@@ -48,7 +48,7 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
     expect(states().slice(2)).toEqual(change === good ? [] : ["paused"]);
   });
 
-  test("is rolled back behind a newer success, which is undone too", async () => {
+  test("is rolled back after a newer rollout succeeded, which is undone too", async () => {
     const on = await succeed();
     await world.commit({ sampling: 2 });
     await accept("rollback", { on });
@@ -56,7 +56,7 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
     expect([count({ ...good, sampling: 1 }), ...states()]).toEqual([3, "rolled_back", "superseded", "paused"]);
   });
 
-  test("is rolled back after a rename, and the renamed fleet does not bring it again", async () => {
+  test("is rolled back after a rename, and the renamed fleet does not roll it out again", async () => {
     const on = await succeed();
     await world.commit({ fleet: "renamed" });
     await accept("rollback", { on });
@@ -66,7 +66,7 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
   });
 
   test.each(["a freeze", "a closed window"])(
-    "is rolled back on a host that joined later, also in %s",
+    "is rolled back on a host that joined later, even during %s",
     async (blocker) => {
       const on = await succeed({ ...AT_ONCE, hasWindow: true });
       await world.join();
@@ -113,7 +113,7 @@ describe("the rollback of a fleet", () => {
   });
 });
 
-describe("updaters that go down only one step", () => {
+describe("updaters that can downgrade only to their previous version", () => {
   const versionsSentTo = (name: string): string[] =>
     world.receipts.flatMap(({ host, version }) => (host.name === name ? (version ?? []) : []));
 
@@ -152,7 +152,7 @@ describe("updaters that go down only one step", () => {
 });
 
 describe("a revoked release", () => {
-  test("its rollback shows as rolling back, and nothing advises an abort", async () => {
+  test("can be rolled back: the rollout shows as rolling back, and no abort is advised", async () => {
     await createFleet();
     await world.commit({ version: "0.162.0", policy: APPROVED });
     const host = hostWith({ version: "0.162.0" });
@@ -165,7 +165,7 @@ describe("a revoked release", () => {
     expect([states(), host.version]).toEqual([["rolled_back"], INSTALLED]);
   });
 
-  test("hosts return their configuration at once, and to the release when it is unrevoked", async () => {
+  test("is restored by a rollback only once it is unrevoked, while the configuration is restored at once", async () => {
     await createFleet();
     await world.commit({ version: "0.162.0", batch: 102 });
     await world.setRevoked(INSTALLED, true);
@@ -177,7 +177,7 @@ describe("a revoked release", () => {
   });
 });
 
-test("a late host keeps the good version that the rollout of a configuration brought along", async () => {
+test("the rollback of a configuration leaves a late host on the good version that the same rollout installed", async () => {
   await createFleet();
   await world.commit({ version: "0.161.0" });
   await world.commit({ batch: 102, policy: APPROVED });
@@ -203,7 +203,7 @@ test("the rollback of a follower's first configuration undoes the later ones", a
   expect([count({ batch: 100 }), world.newest?.state]).toEqual([3, "paused"]);
 });
 
-test("a rollback to the rollout's own version does not hand over the rollout's configuration", async () => {
+test("a rollback to the rollout's own version does not send the rollout's configuration", async () => {
   await createFleet();
   await world.commit({ version: "0.162.0", policy: APPROVED });
   await world.commit({ version: INSTALLED, batch: 102, policy: ASKS_FIRST });

@@ -1,4 +1,7 @@
-/** A host is checked in the same way whatever brought its offer, and a state is good only where hosts have proved it. */
+/**
+ * Catch-up checks a host in the same way as a rollout does, and a state becomes last known good only after hosts ran
+ * it.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readAdmissions } from "../../src/store/admission/admitted-hosts.ts";
 import { readRollout } from "../../src/store/rollout/rollouts.ts";
@@ -16,7 +19,7 @@ const { accept, count } = helpersOf(() => world);
 
 const ONE_AT_A_TIME: Policy = { waves: [], maxConcurrent: 1, healthWait: "1m" };
 
-/** Why the catch-up does not offer to each of these hosts, by the answer that `explain` shows. */
+/** Why the catch-up does not offer to each of these hosts, as the wait codes that `explain` shows. */
 async function waitsOf(hosts: readonly Host[]): Promise<string[]> {
   const row = must(await readRollout(database.pool, "edge", 0));
   const uids = hosts.map(({ uid }) => uid);
@@ -25,7 +28,7 @@ async function waitsOf(hosts: readonly Host[]): Promise<string[]> {
 }
 
 describe("hosts that were offline during a rollout, and deliver nothing with its change", () => {
-  /** They have been away for longer than their reports count, and have just reconnected. */
+  /** Returns three hosts that were offline until their data flow reports expired, and have just reconnected. */
   async function returnLate({ isLostEverywhere = false } = {}): Promise<Host[]> {
     world = await World.create(database, { hosts: 5, hasFlow: true });
     await world.commit({ policy: { ...ONE_AT_A_TIME, dataFlow: {} } });
@@ -168,7 +171,7 @@ test("a fleet's first configuration stays its good one when the hosts that ran i
   expect((await world.join()).config?.batch).toBe(100);
 });
 
-test("the promotion of a follower without hosts proves nothing", async () => {
+test("promoting a follower without hosts does not make its change last known good", async () => {
   world = await World.create(database, { hosts: 1 });
   const lab = { ...EDGE, fleet: "lab", sites: [] };
   await world.push({ fleets: [EDGE, lab] });
@@ -180,7 +183,7 @@ test("the promotion of a follower without hosts proves nothing", async () => {
 });
 
 describe("hosts that carry traffic before their first configuration", () => {
-  /** A fleet with a proven state, and three hosts that enroll while the catch-up is paused. */
+  /** Creates a fleet with a last known good state, and three hosts that enroll while the catch-up is paused. */
   async function adopt(policy: Policy, installed: Partial<Host> = {}): Promise<Host[]> {
     world = await World.create(database, { hosts: 1 });
     await world.commit({ policy });
@@ -191,7 +194,7 @@ describe("hosts that carry traffic before their first configuration", () => {
   }
   const configured = (hosts: readonly Host[]): number => hosts.filter(({ config }) => config !== null).length;
 
-  test("take a slot each, while a host with nothing to lose is configured at once", async () => {
+  test("take a slot each, while a host without traffic is configured at once", async () => {
     const hosts = await adopt(ONE_AT_A_TIME);
     await accept("resume", { on: world.catchUp });
     expect([configured(hosts), await waitsOf(hosts)]).toEqual([1, ["slot", "slot"]]);
@@ -202,7 +205,7 @@ describe("hosts that carry traffic before their first configuration", () => {
     expect(configured(hosts)).toBe(3);
   });
 
-  test("stop behind one that fails", async () => {
+  test("get no more offers after one of them fails", async () => {
     const hosts = await adopt(ONE_AT_A_TIME, { behavior: "fails" });
     await accept("resume", { on: world.catchUp });
     await world.wait(5);

@@ -62,7 +62,7 @@ const SITUATIONS = [
   "a signal woke a parked wave",
 ];
 
-/** Random steps reach these too rarely. */
+/** Fixed sequences for the situations that random steps reach too rarely. */
 const RARE: Record<string, Step[]> = {
   "a newer change overtook a rollback": [
     { do: "commit", change: "policy" },

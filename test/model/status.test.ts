@@ -44,7 +44,7 @@ async function shown() {
   };
 }
 
-test("a reverted canary is advised no rollback, which would be refused", async () => {
+test("after the canary was reverted, no rollback is advised, because it would be refused", async () => {
   await start();
   for (const host of world.hosts) await world.setBehavior(host, "fails");
   await world.commit({ ...CHANGE, policy: BAKED });
@@ -77,7 +77,7 @@ test("after a rollback, Temporal's details count restored hosts as myrctl does",
   expect(api.reason).toContain("3 restored");
 });
 
-test("a hold for hosts that have left does not wait for healthy ones to become healthy", async () => {
+test("a hold caused by terminated hosts is not described as waiting for unhealthy or offline hosts", async () => {
   await start(true);
   await world.commit({ ...CHANGE, policy: { waves: [CANARY, REST], healthWait: "2m" } });
   await world.terminate(updated());

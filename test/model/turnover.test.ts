@@ -37,7 +37,7 @@ describe.each([false, true])("with ephemeral: %s", (isEphemeral) => {
   async function scaleIn() {
     await start(66, isEphemeral);
     await world.terminate(world.hosts.slice(6));
-    // Until then, hosts that are not ephemeral are expected back.
+    // For five minutes, the server expects hosts that are not ephemeral to reconnect.
     if (!isEphemeral) await world.wait(5);
   }
 
@@ -97,7 +97,7 @@ describe("an ephemeral host that leaves", () => {
     expect([await count("agents"), await count("targets where n = 0"), await count("departures")]).toEqual([4, 2, 0]);
   });
 
-  test("needs no action, and is in no count of offline hosts", async () => {
+  test("needs no action, and is not counted as offline", async () => {
     await start(3, true);
     const host = must(world.hosts[0]);
     await world.terminate(host);
@@ -129,7 +129,7 @@ describe("an ephemeral host that leaves", () => {
   });
 
   test.each([ONE_BY_ONE, BAKED])(
-    "is not missed by a rollback, and is rolled back if it returns (%#)",
+    "does not make a rollback incomplete, and is rolled back if it returns (policy %#)",
     async (policy) => {
       await start(4, true);
       await change(policy);
@@ -160,7 +160,7 @@ describe("an ephemeral host that leaves before its turn", () => {
     return { hosts: rollout.total, problems: await readEnds(database.pool, "edge", 1) };
   };
 
-  test("and before the commit is in no count of the plan or the rollout", async () => {
+  test("and before the commit is counted in neither the plan nor the rollout", async () => {
     await start(9, true);
     await world.terminate(world.hosts.slice(2));
     await change(ONE_BY_ONE);
@@ -178,7 +178,7 @@ describe("an ephemeral host that leaves before its turn", () => {
     expect(await shown()).toEqual({ hosts: 2, problems: [] });
   });
 
-  test("is no target anymore, and no problem once it is forgotten", async () => {
+  test("is no longer a target, and is not listed as a problem once it is forgotten", async () => {
     await start(5, true);
     await change(BAKED);
     await world.terminate(others().slice(1));
@@ -207,7 +207,7 @@ describe("an ephemeral host that leaves before its turn", () => {
     expect([...standing(), await shown()]).toEqual(["succeeded", [], 3, { hosts: 3, problems: [] }]);
   });
 
-  test("with all others lets no change pass without a canary", async () => {
+  test("together with all other hosts does not let the change skip its canary", async () => {
     await start(3, true);
     await world.terminate(world.hosts);
     await change(BAKED);
@@ -279,7 +279,7 @@ describe("updated hosts that vanish", () => {
     expect(standing()).toEqual(["succeeded", [], hosts - 1]);
   });
 
-  test("stop a rollout that waits for an approval, also while other hosts leave", async () => {
+  test("stop a rollout that waits for an approval, even if an unchanged host leaves too", async () => {
     await start(60, true);
     await change({
       waves: [
@@ -294,7 +294,7 @@ describe("updated hosts that vanish", () => {
   test.each([
     ["in an orderly way do not stop", "running"],
     ["silently stop", "paused"],
-  ])("before they apply the change, and %s it", async (_how, state) => {
+  ])("before they apply the change, and leave %s the rollout", async (_how, state) => {
     await start(4, true);
     await world.wait(2);
     for (const host of world.hosts) await world.setBehavior(host, "slow");
@@ -305,7 +305,7 @@ describe("updated hosts that vanish", () => {
     expect(world.newest?.state).toBe(state);
   });
 
-  test("as often as the others do not stop it", async () => {
+  test("at the same rate as unchanged hosts do not stop the rollout", async () => {
     await start(20, true);
     await change({ waves: [{ name: "half", upTo: "50%", bake: "30m" }, REST] });
     await world.terminate([...updated().slice(2), ...others().slice(2)]);
@@ -314,7 +314,7 @@ describe("updated hosts that vanish", () => {
   });
 });
 
-test("an outage of the server makes no ephemeral host leave", async () => {
+test("ephemeral hosts do not count as departed during an outage of the server", async () => {
   await start(4, true);
   await change(BAKED);
   await world.setConnected(world.hosts, false);
@@ -325,7 +325,7 @@ test("an outage of the server makes no ephemeral host leave", async () => {
 });
 
 test.each([BAKED, { waves: [{ ...CANARY, bake: "30m", approval: "required" }, ...ASKS_FIRST.waves] } satisfies Policy])(
-  "a fleet that was scaled to zero continues with a canary (%#)",
+  "a fleet that was scaled to zero continues with a canary (policy %#)",
   async (policy) => {
     await start(3, true);
     await change(policy);
@@ -362,7 +362,7 @@ describe("failureDomain", () => {
     expect(await sitesAfter(() => world.control("rollback"))).toEqual(IN_ORDER.toReversed());
   });
 
-  test("so does catch-up", async () => {
+  test("catch-up updates one domain at a time", async () => {
     await start([...SITES, "d"], false);
     const late = world.hosts.slice(0, -1);
     await world.setConnected(late, false);

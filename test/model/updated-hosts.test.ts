@@ -36,7 +36,7 @@ async function reboot(host: Host): Promise<void> {
 test.each([
   ["an approval", APPROVED],
   ["its bake", BAKED],
-])("a rollout outlives two reboots of its canary while it waits for %s", async (_what, policy) => {
+])("a rollout tolerates two reboots of its canary while it waits for %s", async (_what, policy) => {
   const canary = await start(policy);
   await reboot(canary);
   await reboot(canary);
@@ -101,7 +101,7 @@ test("the approver is told that the only canary is offline, and then the rollout
   expect(standing()).toEqual(["waiting_approval", [], 1]);
 });
 
-test("updated hosts may go offline as often as the others", async () => {
+test("a rollout is not held if updated hosts go offline at the same rate as unchanged hosts", async () => {
   const canary = await start({ waves: [FIVE, { ...REST, approval: "required" }] });
   await world.setConnected([canary, must(world.hosts.find((host) => !runs(host, CHANGE)))], false);
   await world.wait(60);

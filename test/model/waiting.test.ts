@@ -38,7 +38,7 @@ test("a follower's promoted first configuration reaches new hosts while a later 
   expect((await world.join()).config).toMatchObject({ batch: 100 });
 });
 
-test("the canary returns while a host of a later wave does not answer", async () => {
+test("the canary is rolled back while a host of a later wave has not answered its offer", async () => {
   world = await World.create(database, { hosts: 2 });
   await world.commit({});
   await world.commit({ batch: 102, policy: APPROVED });
@@ -80,7 +80,7 @@ test.each([{}, { version: "0.161.0" }])(
   },
 );
 
-test("a rename updates no host that a paused catch-up holds", async () => {
+test("a rename does not update a host that waits for a paused catch-up", async () => {
   world = await World.create(database, { hosts: 1 });
   await world.commit({ version: "0.161.0" });
   await accept("pause", { on: must(world.rollouts.find(({ n }) => n === 0)) });

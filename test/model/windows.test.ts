@@ -44,14 +44,14 @@ test("skip-window lifts no freeze and no pause", async () => {
   expect(progress(102)).toEqual(["succeeded", 3]);
 });
 
-test("skip-window does not pass to a successor", async () => {
+test("skip-window is not inherited by the next rollout", async () => {
   await waitForWindow(APPROVED);
   await accept("skip-window");
   await world.commit({ batch: 103 });
   expect(progress(103)).toEqual(["waiting_window", 0]);
 });
 
-test("skip-window does not pass to the catch-up, which refuses it", async () => {
+test("skip-window is not inherited by the catch-up, and is refused for it", async () => {
   await waitForWindow();
   const offline = must(world.hosts[0]);
   await world.setConnected(offline, false);
@@ -75,7 +75,7 @@ test("skip-window ends with the run, so a retry after an abort waits again", asy
 test("removing the window in Git releases the waiting rollout, and restoring it holds the rest", async () => {
   await waitForWindow(APPROVED);
   const { n } = must(world.newest);
-  // Only the windows follow Git: the rollout keeps its approval.
+  // Only the windows are reread from Git, so the rollout still requires its approval.
   await world.commit({ policy: AT_ONCE });
   expect([...progress(102), world.newest?.n]).toEqual(["waiting_approval", 1, n]);
   await world.commit({ policy: { ...APPROVED, hasWindow: true } });
@@ -90,7 +90,7 @@ test("a commit that removes the window and replaces the change does not release 
   expect(world.receipts.filter(({ config }) => config?.batch === 102)).toEqual([]);
 });
 
-test("a retry uses the windows that Git has by then", async () => {
+test("a retry uses the windows that are in Git at the time of the retry", async () => {
   await waitForWindow();
   await accept("abort");
   await world.commit({ policy: AT_ONCE });

@@ -13,14 +13,14 @@ import { CRASHING, publishFor, share } from "./support/releases.ts";
 
 const PACKAGES = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross", "libgcc-s1-arm64-cross"];
 
-it("enrolls, installs, updates and rolls back", async (test) => {
+it("the arm64 updater enrolls, installs, updates and rolls back", async (test) => {
   const { expect } = test;
   await publishFor("linux", "arm64");
   const qemu = await share(await debianFiles("qemu", PACKAGES), "qemu");
   const updater = await share(await buildExecutable(join(site().folder, "dist"), undefined, "linux-arm64"), "arm64");
   const host = await bootHost(test, "arm64");
   await host.run("dpkg --install opampsupervisor_*.deb myriarch-updater_*.deb");
-  // A wrapper, because binfmt_misc would change the whole machine.
+  // Use a wrapper script, because binfmt_misc would change the whole machine.
   await host.write(
     "/usr/bin/myriarch-updater",
     `#!/bin/sh\nexec ${qemu}/usr/bin/qemu-aarch64 -L ${qemu}/usr/aarch64-linux-gnu ${updater} "$@"\n`,

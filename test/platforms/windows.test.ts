@@ -46,7 +46,7 @@ cp ca.crt trusted_root.json ${DRIVE}
 wine sc create opampsupervisor start= demand binpath= '"${folder}\\opampsupervisor.exe" --config "${folder}\\config.yaml"'`);
 }
 
-it("enrolls, installs, updates, rolls back and survives a reboot", async (test) => {
+it("the Windows updater enrolls, installs, updates, rolls back and survives a reboot", async (test) => {
   const { expect } = test;
   await publishFor("windows", "amd64");
   const host = await bootHost(test, "windows");
@@ -77,7 +77,7 @@ it("enrolls, installs, updates, rolls back and survives a reboot", async (test) 
   expect(
     await host.run(`wine reg query ${SERVICE_KEY}; cat '${DRIVE}/Program Files/${SUPERVISOR}/config.yaml'`),
   ).not.toContain("myr_");
-  // Wine's PowerShell prints nothing, and the lock must hold all the same.
+  // The lock must exclude a second updater even though Wine's PowerShell prints nothing.
   const second = await host.exec(`${UPDATER} recover`);
   expect(second).toMatchObject({ code: 2, stderr: expect.stringContaining("another updater") as string });
 

@@ -25,7 +25,7 @@ export type Recording = {
   name: string;
   description: string;
   traffic: "even" | "bursty" | "sparse" | "scraped";
-  /** The canary's configurations. Controls stay on `before`. */
+  /** The canary's configurations. The comparison hosts (`controls`) stay on `before`. */
   before: object;
   after: object;
   /** When the new collector was ready. */
@@ -33,11 +33,14 @@ export type Recording = {
   endMs: number;
   canary: HostRecording;
   controls: HostRecording[];
-  /** The canary and the controls are gateways behind one balancer. A restart moves their senders to other members. */
+  /**
+   * The canary and the comparison hosts are gateways behind one balancer. A restart moves their senders to other
+   * members.
+   */
   isPool?: true;
   /** At the change, the canary lacked traffic that other hosts had. */
   isCanaryIdle?: true;
-  /** Beside an idle canary: a host with the controls' traffic that got the same change. */
+  /** Only with an idle canary: another host that got the same change, and has the comparison hosts' traffic. */
   busy?: HostRecording & { startedMs: number };
   /** Fields to add to the policy's `dataFlow`, such as `expected`. */
   dataFlow?: Record<string, unknown>;

@@ -85,7 +85,10 @@ class ReplayedHost {
   }
 }
 
-/** `held`: at any time, even if the hold lifted again; `isStopped` says whether it lasted. `stopMs`: the first stop. */
+/**
+ * The outcome is `held` if the gate held the rollout at any time. `isStopped` is false if that hold was lifted again.
+ * `stopMs` is the time of the first hold or revert.
+ */
 export type Verdict = {
   outcome: "passed" | "no evidence" | "held" | "reverted";
   isStopped: boolean;
@@ -126,7 +129,7 @@ export function replay(recording: Recording, phase = 0): Verdict {
   return { outcome, isStopped: false, stopMs: null, says: check.says };
 }
 
-/** Recorded times are around 0, which a host's `active` takes for never. */
+/** Added to the recorded times, which are around 0, because 0 means "never" in a host's `active`. */
 const EPOCH_MS = 1e12;
 const asUnchanged = (hosts: readonly ReplayedHost[]): UnchangedHost[] =>
   hosts.map(({ samples }, at) => ({
@@ -136,7 +139,10 @@ const asUnchanged = (hosts: readonly ReplayedHost[]): UnchangedHost[] =>
     ),
   }));
 
-/** The next wave takes all other hosts. It is held only if it has no host to change that could deliver what is untested. */
+/**
+ * Evaluates the gate for a next wave with all remaining hosts. It can hold only for a stream that the canary has not
+ * delivered and that at most one other host carries.
+ */
 function holdForLastHost(
   before: Traffic,
   check: FlowCheck,
@@ -162,7 +168,7 @@ const isHeld = ({ state }: FlowCheck): boolean => state === "backend" || state =
 
 type Rollout = { canary: ReplayedHost; others: ReplayedHost[]; change: FlowChange; policy: FlowPolicy };
 
-/** Runs until the end of the recording, or the canary's revert. `hold`: the first stop. */
+/** Runs until the end of the recording, or the canary's revert. `hold` describes the first hold or revert. */
 function checkCanary(
   { startedMs, endMs }: Recording,
   { canary, others, change, policy }: Rollout,

@@ -34,7 +34,7 @@ function scoreOf(results: readonly Result[]) {
   };
 }
 
-/** By offset: total losses that the gate is known to miss. The published page names them. */
+/** The total losses that the gate is known to miss, keyed by `phase`. The published page names them. */
 const OPEN_MISSES: Record<number, string[]> = { 6: ["line-parser-drops-other-format"] };
 
 test.each([0, 3, 6, 9])("the gate meets its targets if updaters start %d readings late", (phase) => {

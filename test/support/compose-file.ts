@@ -24,7 +24,7 @@ const file = z.object({
 export type Service = z.output<typeof service>;
 export type ComposeFile = z.output<typeof file>;
 
-/** Knows `${NAME:-default}`, `${NAME:?message}` and `$$`. Throws when a required variable is missing. */
+/** Supports `${NAME:-default}`, `${NAME:?message}` and `$$`. Throws when a required variable is missing. */
 export function parseCompose(text: string, variables: NodeJS.Dict<string>): ComposeFile {
   const fill = (_: string, name: string | undefined, kind: string, otherwise: string): string => {
     if (name === undefined) return "$";

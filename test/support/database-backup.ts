@@ -1,4 +1,4 @@
-/** Backup and restore of a test's database: by the commands of docs/operate/backup.md where the tools are new enough. */
+/** Backs up and restores a test's database. Uses the commands in docs/operate/backup.md if `pg_dump` is new enough. */
 import { spawnSync } from "node:child_process";
 import pg from "pg";
 import { ownServices } from "./own-services.ts";
@@ -11,7 +11,7 @@ function hasTools(): boolean {
   return status === 0 && Number(/\d+/.exec(stdout)?.[0]) >= SERVER_MAJOR;
 }
 
-/** Returns what restores it. No server may use the database at either moment. */
+/** Returns a function that restores the backup. No server may use the database during the backup or the restore. */
 export async function backUp(url: string, folder: string): Promise<() => Promise<void>> {
   const name = new URL(url).pathname.slice(1);
   const drop = `drop database ${name} with (force)`;

@@ -1,6 +1,6 @@
 /**
- * A database of its own for each integration test file, on the server of the global set-up, with every migration applied:
- * a copy of one that was migrated once, since a copy costs a tenth of the migrations.
+ * Gives each integration test file its own migrated database, on the server that the global setup started. It is copied
+ * from a template, which takes a tenth of the time of running the migrations.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ import { ownServices } from "./own-services.ts";
 export type TestDatabase = {
   url: string;
   pool: Pool;
-  /** Closes the pool and drops the database, whoever is still connected. */
+  /** Closes the pool and drops the database, even if clients are still connected. */
   drop(): Promise<void>;
 };
 
@@ -22,9 +22,9 @@ export async function createTestDatabase(serverUrl: string = ownServices().datab
   const template = await (templates[serverUrl] ??= ensureTemplate(serverUrl));
   await onServer(serverUrl, [`create database ${name} template ${template}`]);
   const url = urlOf(serverUrl, name);
-  // A session that `drop` or a test ends while idle is no failure of the test.
+  // Ignore errors of idle connections, because `drop` or a test may terminate them.
   const pool = openPool(url, () => undefined);
-  // A new session costs as much as a hundred statements, and this pool does not live long.
+  // Keep idle connections: a new one costs as much as a hundred statements, and this pool is short-lived.
   pool.options.idleTimeoutMillis = 0;
   return {
     url,
@@ -40,14 +40,14 @@ const MIGRATIONS = new URL("../../src/store/migrations/", import.meta.url);
 /** One template per server, cached for this process. */
 const templates: Record<string, Promise<string>> = {};
 
-/** Afterwards the server has a template with these very migrations; processes that ask together make one. */
+/** Returns the name of a template database with the current migrations. Concurrent processes create it only once. */
 async function ensureTemplate(serverUrl: string): Promise<string> {
   const hash = createHash("sha256");
   for (const name of (await readdir(MIGRATIONS)).toSorted())
     hash.update(name).update(await readFile(new URL(name, MIGRATIONS)));
   const name = `migrated_${hash.digest("hex").slice(0, 16)}`;
   await onServer(serverUrl, ["select pg_advisory_lock(1)"], async (client) => {
-    // only what is complete is marked as a template
+    // A database is marked as a template only after all migrations have succeeded.
     const { rowCount } = await client.query("select from pg_database where datname = $1 and datistemplate", [name]);
     if (rowCount === 1) return;
     await client.query(`drop database if exists ${name} with (force)`);
@@ -84,7 +84,10 @@ async function onServer(
   }
 }
 
-/** Beside a running server, whose last writes lock the same rows in another order. It gives way before they would deadlock. */
+/**
+ * Deletes all agents while a server is running. The server locks the same rows in another order, so this uses a short
+ * lock timeout and retries to avoid a deadlock.
+ */
 export async function deleteAgents(pool: Pool): Promise<void> {
   await eventually("the agents are deleted", () =>
     pool.query("select set_config('lock_timeout', '50ms', true); delete from agents").then(

@@ -1,6 +1,6 @@
 /** Follows the server's event stream, and rechecks wait conditions on each event. */
 export type EventStream = {
-  /** Every event `change` so far, the oldest first. */
+  /** All `change` events received so far, oldest first. */
   changes: Record<string, unknown>[];
   /** Resolves with the first result of `look` that is neither false nor undefined. Fails at the deadline. */
   until<T>(what: string, look: () => Promise<T | false | undefined>, withinMs: number): Promise<T>;

@@ -1,4 +1,4 @@
-/** The one polling helper of the tests. */
+/** The polling helper that all tests share. */
 import { setTimeout as delay } from "node:timers/promises";
 
 type NotYet = undefined | false;
@@ -21,7 +21,7 @@ export async function eventually<T>(
   timeoutMs = 90_000,
   { pause, explain }: Waiting = {},
 ): Promise<T> {
-  // Not `performance.now()` or `Date.now()`: tests replace those.
+  // Use `process.uptime()`, because tests mock `performance.now()` and `Date.now()`.
   const deadline = process.uptime() + timeoutMs / 1_000;
   for (let pauseMs = 5; ; pauseMs = Math.min(100, pauseMs * 1.5)) {
     const found = await probe();

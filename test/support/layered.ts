@@ -33,7 +33,7 @@ const AGENT: FleetAgent = {
   attributes: {},
 };
 
-/** What the first fleet gives to a Linux host. */
+/** Renders the first fleet's configuration for a Linux host. Undefined if that fails. */
 export function renderedBy(objects: GitObject[]): string | undefined {
   const [fleet] = fleets({ objects });
   const rendered = fleet && renderConfig({ objects }, fleet, AGENT, "", (bytes) => bytes);
@@ -44,7 +44,10 @@ type Options = { parameters?: string; storedBy?: "0.1.0" };
 /** `issues` are codes with their paths. `text` is undefined if the revision is invalid. */
 type Layered = { issues: string[]; objects: GitObject[]; text: string | undefined; data: Record<string, unknown> };
 
-/** Each of `specs` is the inside of a flow map, and extends the one before it. The host runs Linux. */
+/**
+ * Each of `specs` is a blueprint's `spec` as a YAML flow mapping without braces, and extends the previous one. The
+ * result is rendered for a Linux host.
+ */
 export function layered(specs: readonly string[], { parameters = "{}", storedBy }: Options = {}): Layered {
   const files = Object.entries({
     ...Object.fromEntries(

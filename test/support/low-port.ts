@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { once, type EventEmitter } from "node:events";
 import { createServer } from "node:net";
 
-/** Below the ports that data folders choose, and below those that the system assigns. */
+/** This range is below the ports that the embedded services choose, and below the system's ephemeral ports. */
 const [FIRST, LAST] = [12_000, 20_000];
 
 const isListening = (socket: EventEmitter): Promise<boolean> =>
@@ -13,8 +13,8 @@ const isListening = (socket: EventEmitter): Promise<boolean> =>
   );
 
 /**
- * A free TCP port that stays free until somebody listens there, also across restarts. The UDP port of the same number is
- * held until this process ends, so that no other test process is given it.
+ * Returns a free TCP port that no other test process gets, even while its server restarts. The UDP port of the same
+ * number serves as the lock, and stays bound until this process exits.
  */
 export async function lowPort(): Promise<number> {
   for (;;) {

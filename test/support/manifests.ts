@@ -73,7 +73,7 @@ export const workload = z.object({
 });
 export type Workload = z.output<typeof workload>;
 
-/** The resources of `folder`, after its components (other folders) did their part. */
+/** Renders the resources of `folder`, with the patches of the given component folders applied. */
 export function renderManifests(folder: string, components: readonly string[] = []): Resource[] {
   const { namespace, images, ...own } = kustomization.parse(parse(textOf(folder, "kustomization.yaml")));
   const found = own.resources.flatMap((name) =>
@@ -110,7 +110,7 @@ function find(resources: readonly Resource[], kind: string, name: string): Resou
   return found;
 }
 
-/** Only what is there can be replaced. */
+/** Applies a JSON Patch `replace`. Throws if the path does not exist. */
 function replace(within: object, [key = "", ...rest]: readonly string[], value: unknown): void {
   const at = within as Record<string, unknown>;
   if (!(key in at)) throw new Error(`there is no ${key} to replace`);

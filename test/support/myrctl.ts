@@ -3,8 +3,8 @@ import { createValidator, DEFAULT_BUDGET } from "../../src/git/reader/run-valida
 import { runMyrctl } from "../../src/cli/program.ts";
 
 /**
- * Shared by a test file, because starting its threads takes longer than a validation. It does not keep the process
- * alive.
+ * One validator is shared by all tests of a file, because starting its threads takes longer than a validation. It does
+ * not keep the process alive.
  */
 const judge = createValidator(DEFAULT_BUDGET);
 const shared = { ...judge, close: (): Promise<void> => Promise.resolve() };

@@ -1,4 +1,4 @@
-/** A Temporal namespace of its own, so that no test meets the workflows of another. */
+/** Gives a test its own Temporal namespace, to isolate it from the workflows of other tests. */
 import { randomBytes } from "node:crypto";
 import { Connection } from "@temporalio/client";
 import { msNumberToTs } from "@temporalio/common/lib/time.js";
@@ -16,7 +16,7 @@ export async function openNamespace(address: string): Promise<{ namespace: strin
   return { namespace, connection };
 }
 
-/** A new namespace is known to every part of the server within seconds. */
+/** Registers the search attributes, and retries until the new namespace has propagated within Temporal. */
 export async function registerWhenReady(connection: Connection, namespace: string): Promise<void> {
   let refusal: unknown;
   const register = (): Promise<boolean> =>

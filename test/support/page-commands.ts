@@ -1,4 +1,4 @@
-/** Runs the shell blocks of a page as they stand. */
+/** Runs the shell blocks of a documentation page verbatim. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -10,7 +10,7 @@ const PROGRAMS = `npx() { program="$1"; shift; "$OWN_NODE" "$OWN_ROOT/src/bin/$p
 myrctl() { npx myrctl "$@"; }
 myriarchd() { npx myriarchd "$@"; }`;
 
-/** The one `sh` block of the page that holds `words`. */
+/** Returns the page's `sh` block that contains `words`. Throws unless there is exactly one. */
 export function blockOf(page: string, words: string): string {
   const blocks = Array.from(readFileSync(ROOT + page, "utf8").matchAll(/```sh\n(.*?)```/gs), ([, text = ""]) => text);
   const [block, ...more] = blocks.filter((text) => text.includes(words));

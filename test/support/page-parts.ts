@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { patternOf, type Value } from "./mentioning.ts";
 
 type Scope = Page | Locator;
-/** A text that the test itself put there or a label, or the values of one paragraph. */
+/** A string or pattern matches a label or the test's own data. A list matches a paragraph that has all its values. */
 export type Content = string | RegExp | readonly Value[];
 
 const having = (found: Locator, values: readonly Value[]): Locator =>

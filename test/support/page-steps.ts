@@ -1,4 +1,4 @@
-/** The shell blocks of a page, and what it takes to run them somewhere other than an operator's machine. */
+/** Extracts the shell blocks of a documentation page, and adapts and runs them in a test environment. */
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -8,14 +8,14 @@ import { signalProcess } from "../../src/embedded/processes.ts";
 import { eventually } from "./eventually.ts";
 
 export const CLONE = join(import.meta.dirname, "../..");
-/** For anything that starts programs or builds packages on a busy machine. */
+/** The timeout for steps that start programs or build packages. It allows for a busy machine. */
 export const PATIENCE_MS = 600_000;
 
 /** Whether this is Linux and all these programs are on PATH. */
 export const hasLinuxTools = (...tools: string[]): boolean =>
   process.platform === "linux" && tools.every((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status === 0);
 
-/** A loopback address at which no other test takes a port between our choosing it and listening there. */
+/** Returns a random loopback address, so that no other test can take a chosen port before it is bound. */
 export const ownLoopback = (): string => `127.${randomInt(100, 200)}.${randomInt(256)}.${randomInt(1, 255)}`;
 
 /** The `sh` blocks below a heading of the page, up to the next heading. */
@@ -51,7 +51,7 @@ export const startAt = ({ cwd, env, logs }: Place, name: string, [command = "", 
     ],
   });
 
-/** The words before a command that root runs under this user and group ID. */
+/** A command prefix with which root runs a command under this user and group ID. */
 export const asAccount = (id: number): string[] => ["setpriv", `--reuid=${id}`, `--regid=${id}`, "--clear-groups"];
 
 /** Starts a script that ends at its first failing command. */
@@ -64,7 +64,7 @@ export async function killGroup(child: Child): Promise<void> {
   await child.exited;
 }
 
-/** All that the child printed. Throws, with that text, unless it ends in time and with 0. */
+/** Waits for the child and returns its output. Throws, with the output, on a timeout or a nonzero exit code. */
 export async function outputOf(child: Child, patienceMs = PATIENCE_MS): Promise<string> {
   const exit = await within(child.exited, patienceMs);
   await killGroup(child);
@@ -73,7 +73,7 @@ export async function outputOf(child: Child, patienceMs = PATIENCE_MS): Promise<
   return output;
 }
 
-/** Resolves when the child has printed this; throws when it ends before. */
+/** Resolves once the child has printed `text`. Throws if the child exits first. */
 export async function untilPrinted(child: Child, text: string): Promise<void> {
   const printed = (): boolean => {
     if (child.exit() !== undefined) throw new Error(`${child.name} ended:\n${logTail(child)}`);

@@ -17,7 +17,9 @@ const LOOKS = [
   ],
 ] as const;
 
-/** The looks of one tab have the same markup. After the first, only these rules of axe can say something new. */
+/**
+ * The markup is the same for all widths and themes of a tab, so only these axe rules are rerun after the first check.
+ */
 const STYLE_RULES = ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
 
 /** The elements that overflow the screen, for the failure message. */
@@ -27,7 +29,10 @@ const WIDE = `[...document.querySelectorAll("main *")].filter((it) => it.getBoun
 /** Chromium's own console message for a 404, which is expected on the page of a missing object. */
 const NOT_FOUND = /^Failed to load resource: .* 404 /;
 
-/** Opens the page in each look until it shows `text`, and leaves a screenshot `name-width-theme` of all of it. */
+/**
+ * Opens the page, waits for `text`, and checks it at each width and theme. Saves full-page screenshots as
+ * `name-width-theme`.
+ */
 export async function walkPage(
   world: PagesWorld,
   name: string,

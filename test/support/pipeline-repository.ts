@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 export type Edit = readonly [from: string, to: string];
 
-/** By the name of the one test that fails. */
+/** Each fault is keyed by the name of the one pipeline test that it breaks. */
 export const FAULTS = {
   filter: ["< SEVERITY_NUMBER_INFO", "<= SEVERITY_NUMBER_INFO"],
   redaction: ["4[0-9]{15}", "4[0-9]{16}"],
@@ -21,7 +21,7 @@ export async function editShop(folder: string, edits: readonly Edit[]): Promise<
   await writeFile(join(folder, "shop.yaml"), text);
 }
 
-/** A new folder below `parent`. `tests` replace the repository's own. */
+/** Copies the repository into a new folder below `parent`, and applies `edits`. `tests` replace its pipeline tests. */
 export async function copyShop(
   parent: string,
   edits: readonly Edit[] = [],

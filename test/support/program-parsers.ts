@@ -7,7 +7,10 @@ import { runCommand } from "../../src/updater/commands.ts";
 
 const nothing = (): void => undefined;
 
-/** By the name of the program. Each is started and stopped where it would read its arguments; once per test file. */
+/**
+ * Returns the parsers by program name. Each program is started, and intercepted just before it parses its arguments.
+ * Call this only once per test file.
+ */
 export async function loadParsers(): Promise<Map<string, Command>> {
   const programs = [createSimCommand({ run: async () => undefined, check: async () => undefined })];
   const parse = vi.spyOn(Command.prototype, "parseAsync").mockImplementation(async function (this: Command) {
@@ -27,7 +30,7 @@ export async function loadParsers(): Promise<Map<string, Command>> {
 
 function disarm(command: Command): Command {
   for (const child of command.commands) disarm(child);
-  // it reads its arguments itself
+  // `verify-bundle` parses its own arguments.
   if (command.name() === "verify-bundle") command.allowUnknownOption().allowExcessArguments();
   return command.action(nothing).exitOverride().configureOutput({ writeOut: nothing, writeErr: nothing });
 }

@@ -1,10 +1,10 @@
-/** What the supervisor saves of the last configuration that it was sent. */
+/** Builds the file in which the supervisor saves its last remote configuration. */
 import { encodeServerToAgent } from "../../src/protocol/codec.ts";
 
 const REMOTE_CONFIG_TAG = 0x1a;
 const LENGTH_DELIMITED = 2;
 
-/** An `AgentRemoteConfig` in bytes with one file for each body, named so that the last one wins. */
+/** An encoded `AgentRemoteConfig` with one file for each body, named so that the last one wins. */
 export function savedRemoteConfig(...bodies: readonly string[]): Uint8Array {
   const files = bodies.map((body, at) => [`f${at}`, { body: Buffer.from(body), contentType: "" }] as const);
   const message = encodeServerToAgent({
@@ -34,8 +34,9 @@ function varint(bytes: Uint8Array, from: number): { value: number; next: number 
 }
 
 /**
- * Bodies, and why the supervisor does not start on them, as the host program says it; undefined: it starts. The second
- * column is checked against the real supervisor in `test/interop/real-saved-config.test.ts`.
+ * Saved configurations, each with the problem that the updater reports if it keeps the supervisor from starting.
+ * `problem` is undefined if the supervisor starts. `test/interop/real-saved-config.test.ts` checks this against the
+ * real supervisor.
  */
 export const SAVED_BODIES: readonly (readonly [name: string, body: string, problem: string | undefined])[] = [
   ["a mapping", "a: {b: 1}\n", undefined],

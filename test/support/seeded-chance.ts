@@ -1,4 +1,4 @@
-/** The same numbers in [0, 1) for the same seed. */
+/** Returns a deterministic generator of pseudorandom numbers in [0, 1). */
 export function seededChance(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

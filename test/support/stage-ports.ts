@@ -1,4 +1,7 @@
-/** Ports for a data folder of the quickstart. Those that it chooses itself can be taken by another test before it listens. */
+/**
+ * Reserves the ports for a quickstart data folder. If the quickstart chose them, another test could take one before it
+ * is bound.
+ */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lowPort } from "./low-port.ts";

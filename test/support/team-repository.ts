@@ -70,7 +70,7 @@ export function commitTo(
     locate: () => ({ line: 1, column: 1 }),
     hash: (text) => hash("sha256", text, "hex"),
   });
-  // As it comes back from the database.
+  // Copy through JSON, as storing it in the database would.
   return JSON.parse(JSON.stringify({ commit, ...admission })) as Applied;
 }
 

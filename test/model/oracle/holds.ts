@@ -13,7 +13,7 @@ export class Holds {
   readonly #known = new Set<Rollout>();
   readonly #stopped = new Set<string>();
   readonly #regressed = new Set<string>();
-  /** Since the last rest. */
+  /** The failures since the last `rest` event, which checks and clears them. */
   readonly #failures: { host: Host; rollout: Rollout; is: "failure" | "regression" }[] = [];
 
   constructor(context: Context) {
@@ -68,7 +68,7 @@ export class Holds {
 
   #noteRefusal({ host, offer }: Receipt): void {
     const rollout = this.#context.history.find(offer);
-    // Guarantee 5: a refusal leaves a host's health as it was, and one that was unhealthy before stops nothing.
+    // Guarantee 5: a refusal leaves a host's health as it was, so an already unhealthy host stops no rollout.
     if (rollout !== undefined && offer.direction === "forward" && host.isHealthy)
       this.#failures.push({ host, rollout, is: "failure" });
   }

@@ -7,7 +7,7 @@ import type { Rollout } from "./records.ts";
 import { carries, partsOf, stateOf } from "./state.ts";
 import { Violation } from "./violation.ts";
 
-/** The server has refused this control, or has changed nothing. */
+/** Checks a control that the server refused or that had no effect. Throws if the server had to apply it. */
 export function checkIgnored({ members }: Context, control: ControlName, rollout: Rollout, applied: Applied): void {
   const { shown, commit, fleet, receivers } = rollout;
   const details = `${nameOf(shown)}: ${applied.outcome === "refused" ? applied.because : applied.message}`;

@@ -11,7 +11,7 @@ type Freeze = { fleet: string | null; untilMs: number; left: Set<Host> };
 export class Membership {
   readonly #world: World;
   readonly #hosts = new Map<Host, HostRecord>();
-  /** By every name that a fleet has had. */
+  /** The fleet records, keyed by current and former names. */
   readonly #fleets = new Map<string, FleetRecord>();
   #freezes: Freeze[] = [];
 
@@ -83,7 +83,7 @@ export class Membership {
     for (const record of hosts) this.#move(record, "commit");
   }
 
-  /** A new fleet with the hosts of another one is that fleet renamed, or a part of it. */
+  /** A new fleet that takes over another fleet's hosts is treated as a rename or a split of that fleet. */
   #create(spec: Fleet): FleetRecord {
     const source = this.#world.hostsOf(spec.fleet).flatMap((host) => this.of(host).fleet ?? [])[0];
     const fleet = new FleetRecord(spec);

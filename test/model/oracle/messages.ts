@@ -17,9 +17,9 @@ export class Messages {
   readonly #gates: readonly Gate[];
   /** What the host ran when an attempt began, and the first message of the attempt. */
   readonly #attempts = new Map<string, { before: State; first: Receipt }>();
-  /** Untried first configurations in flight. */
+  /** Unanswered offers of a first configuration that no host has run yet. */
   #trials: Receipt[] = [];
-  /** The rollouts that a user has released from their windows, until they end. */
+  /** The open rollouts on which a user has run `skip-window`. */
   readonly #skipsWindow = new Set<string>();
 
   constructor(context: Context, gates: readonly Gate[]) {
@@ -56,7 +56,7 @@ export class Messages {
       if (isPartOf(change, attempt.before) || this.#isGood(message)) return;
       throw new Violation(2, "a failed host was not returned to what it ran", what);
     }
-    // A host that has begun a change of two parts finishes it.
+    // A host that has begun a change of both version and configuration may always get the second part.
     if ((attempt.first.version === undefined) !== (receipt.version === undefined)) return;
     if (world.revoked.has(change.version ?? "")) throw new Violation("revocation", "a revoked release was sent", what);
     const stop = this.#isGood(message) ? undefined : record.stopOf(change);
@@ -67,7 +67,10 @@ export class Messages {
     else this.#checkRollout(message);
   }
 
-  /** A host that skipped the good version, or whose good version has moved on, first returns to one that it ran. */
+  /**
+   * Whether the message sends a last known good state. An earlier good version that the host has run also counts,
+   * because a host that never ran the current good version returns to that one first.
+   */
   #isGood({ receipt, record, change }: Message): boolean {
     const { host, good, goodStates, justReplaced = good } = record;
     if (isPartOf(change, good) || (receipt.offer.n === 0 && isPartOf(change, justReplaced))) return true;
@@ -95,7 +98,7 @@ export class Messages {
     const { host, fleet } = record;
     const holds = world.catchUpOf(receipt.offer.fleet)?.holds ?? {};
     if (fleet?.catchUp === "paused") throw new Violation(1, "a paused catch-up sent", what);
-    // A first configuration alone is another state than the one with a version that has failed.
+    // Sending only a first configuration does not count as a retry of a failed attempt that included a version.
     const isOther = host.config === null && change.version === undefined && record.failure?.goal.version !== undefined;
     if (record.awaitsRetry && !record.isChanged && !isOther)
       throw new Violation(1, "a failed host was tried again unasked", what);

@@ -1,6 +1,6 @@
 /**
- * Checks the guarantees. Each message to a host must be allowed, and at rest nothing that is due may be missing. The engine's
- * rows say only which rollout a message belongs to, and what an operator would see.
+ * Checks the guarantees: each message to a host must be allowed, and once the engine is idle, every due change must
+ * have arrived. The engine's rows are used only to find a message's rollout, and what an operator would see.
  */
 import type { Event, World } from "../support/world.ts";
 import { Arrivals } from "./arrivals.ts";
@@ -17,7 +17,7 @@ import { Messages } from "./messages.ts";
 import { Promotions } from "./promotions.ts";
 import { Restarts } from "./restarts.ts";
 
-/** `note` throws a `Violation`. */
+/** `note` throws a `Violation` if the event breaks a guarantee. */
 export type Oracle = Context & { note(event: Event): void };
 
 export function createOracle(world: World): Oracle {

@@ -13,7 +13,7 @@ export class Promotions {
   readonly #overridden = new Set<string>();
   /** When a host first ran a version, by host and version. */
   readonly #sinceMs = new Map<string, number>();
-  /** The same for the hosts of each fleet. */
+  /** For each fleet and version, the earliest time at which one of the fleet's hosts ran that version. */
   readonly #ran = new Map<FleetRecord, Map<string, number>>();
 
   constructor(context: Context) {

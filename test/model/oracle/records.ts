@@ -17,16 +17,16 @@ import {
 export type Rollout = {
   shown: ShownRollout;
   git: Git;
-  /** The commits since the last known good state before it. */
+  /** The commits since the last known good state that preceded this rollout. */
   commits: Git[];
   commit: Fleet;
   fleet: FleetRecord;
   isRevert: boolean;
-  /** By the rollback of an older rollout. */
+  /** True if the rollback of an older rollout has also undone this one. */
   isUndone?: boolean;
-  /** The hosts that it has sent its change to. */
+  /** The hosts that were sent this rollout's change. */
   receivers: Set<Host>;
-  /** Where its rollback must return each host that has not arrived there yet. */
+  /** The hosts that this rollout's rollback has not yet restored, each with its rollback target. */
   returning: Map<HostRecord, State>;
 };
 export type StopKind = "user" | "automatic";
@@ -73,7 +73,7 @@ class Past {
     this.stops = [...this.stops, ...stops];
   }
 
-  /** The first configuration completes the states that had none. */
+  /** Fills the first configuration into the good states that have no configuration yet. */
   complete(config: Config | null): void {
     if (this.good.config !== null) return;
     const completed = (state: State): State => ({ ...state, config: state.config ?? config });
@@ -81,7 +81,10 @@ class Past {
     this.goods = this.goods.map((one) => ({ ...one, state: completed(one.state) }));
   }
 
-  /** A user stops each setting, and the server only their combination. */
+  /**
+   * Records a stop. A user's stop applies to each changed setting separately, an automatic stop only to their
+   * combination.
+   */
   stop(of: Rollout, kind: StopKind, why: string, from = this.good): void {
     const parts = partsOf(stateOf(of.commit), from);
     for (const part of kind === "automatic" ? parts : parts.flatMap(singleValues))
@@ -96,14 +99,17 @@ class Past {
 
 /** A renamed fleet keeps its record. */
 export class FleetRecord extends Past {
-  /** A user's pause, which passes to every successor but a revert. An abort or a rollback ends it. */
+  /**
+   * Whether a user's pause applies. Every later rollout except a revert inherits it, and an abort or a rollback ends
+   * it.
+   */
   isPaused = false;
   catchUp: "free" | "paused" | "aborted" = "free";
-  /** The commit of its last known good state, and all later ones. */
+  /** The commit of the fleet's last known good state, and all later commits. */
   commits: Git[] = [];
-  /** What Git last gave it while it had no host. */
+  /** The latest state that was committed while the fleet had no hosts. */
   unproven: State | undefined;
-  /** As Git has it now, or had it last. */
+  /** The fleet's current definition in Git, or its last one if the fleet was deleted. */
   spec: Fleet;
 
   constructor(spec: Fleet) {
@@ -115,23 +121,23 @@ export class FleetRecord extends Past {
 export class HostRecord extends Past {
   readonly host: Host;
   fleet: FleetRecord | undefined;
-  /** A commit has moved it, and no rollout of its new fleet has succeeded since. */
+  /** True if a commit has moved the host, and no rollout of its new fleet has succeeded since. */
   isMoving = false;
-  /** It came from elsewhere, or joined a site whose hosts were being moved. */
+  /** True if the host was in another fleet or already configured, or joined a site whose hosts were being moved. */
   hasMovedIn = false;
-  /** After an abort, it must keep what it runs. */
+  /** True after an abort: the host must keep the state that it runs. */
   isKept = false;
-  /** A rollback or revert has asked for its good state, so no window or freeze delays its return. */
+  /** True if a rollback or revert is returning the host to its good state. No window or freeze delays that. */
   isReturning = false;
-  /** A rollback has asked for its good state, and no later change has reached it. */
+  /** True if a rollback requires the host to return to its good state, and no later change has reached the host. */
   mustReturn = false;
-  /** Its last attempt has failed at this goal, in the rollout `of`. */
+  /** Set if the host's last attempt failed. `goal` is the state that it tried to reach in the rollout `of`. */
   failure: { goal: Partial<State>; of: { fleet: string; n: number }; isReturn: boolean } | undefined;
-  /** How many good states it had when it became a target of each rollout. */
+  /** How many good states the host had when it became a target of each rollout. */
   readonly targetedAt = new Map<Rollout, number>();
-  /** Rollbacks that had not returned it when a newer change reached it. They still count it. */
+  /** Rollbacks that had not yet restored the host when a newer change reached it. They still count the host. */
   readonly overtaken = new Set<Rollout>();
-  /** Its good state until a rollout succeeded in this turn. Catch-up may have opened an offer earlier in the turn. */
+  /** The previous good state, if a rollout succeeded in this turn. Catch-up may have offered it earlier in the turn. */
   justReplaced: State | undefined;
   /** The values that rollbacks have undone since its last good state. */
   undone: { parts: Part[]; by: Rollout }[] = [];
@@ -141,7 +147,7 @@ export class HostRecord extends Past {
     this.host = host;
   }
 
-  /** What it runs of a change that is unfinished or was rolled back. A host that is only behind has none. */
+  /** The parts of an unfinished or rolled-back change that the host runs. Empty if the host is merely outdated. */
   get change(): Partial<State> {
     const { version, config } = differenceOf(this.host, this.good);
     const isGoodSince = (at: number): boolean => this.goodStates.slice(at).every((one) => isSameState(one, this.good));
@@ -155,13 +161,16 @@ export class HostRecord extends Past {
     };
   }
 
-  /** Its good state, with the configuration of Git while it has no good one. */
+  /** The host's good state. If that has no configuration yet, the configuration in Git is used. */
   get dueState(): State {
     const { version, config } = this.good;
     return { version, config: config ?? (this.fleet === undefined ? null : stateOf(this.fleet.spec).config) };
   }
 
-  /** It has just failed on its way to that state. Another fleet, also by name only, tries once more. */
+  /**
+   * True if the host's last attempt to reach `dueState` failed, so that it needs an operator's retry. A different or
+   * renamed fleet may try once more, unless the failed attempt was a return to the good state.
+   */
   get awaitsRetry(): boolean {
     const { failure } = this;
     if (failure === undefined || !(failure.isReturn || failure.of.fleet === this.fleet?.spec.fleet)) return false;
@@ -172,13 +181,13 @@ export class HostRecord extends Past {
     return Object.keys(this.change).length > 0;
   }
 
-  /** What it runs once it has answered the offer in flight. */
+  /** The state that the host will run once it has applied its unanswered offer. */
   get next(): State {
     const { version = this.host.version, config = this.host.config } = this.host.unanswered ?? {};
     return { version, config };
   }
 
-  /** False: a later commit has moved the host here, and its rollout is queued. */
+  /** False if a later commit moved the host into this fleet, and the rollout of that commit is still queued. */
   isCoveredBy({ receivers, git, commit }: Rollout): boolean {
     return !this.isMoving || receivers.has(this.host) || fleetOf(git, this.host) === commit;
   }

@@ -10,10 +10,10 @@ const GRACE_MS = 5 * MINUTE_MS;
 
 export class Restarts {
   readonly #context: Context;
-  /** The hosts that lost their connection in the last restart, and are expected back until then. */
+  /** The hosts that lost their connection in the last restart. They are expected to reconnect by `#untilMs`. */
   #expected = new Set<string>();
   #untilMs = 0;
-  /** The targets that each rollout was planned with. Hosts that join later count for no share. */
+  /** The targets that each rollout was planned with. Hosts that join later do not count toward a wave's size. */
   readonly #planned = new Map<Rollout, Set<string>>();
   readonly #started = new Set<string>();
 

@@ -1,4 +1,4 @@
-/** The number of a guarantee in docs/guarantees.md, or one of the promises beside them. */
+/** The number of a guarantee in docs/guarantees.md, or the name of another checked property. */
 export type Guarantee =
   | 1
   | 2
@@ -19,7 +19,7 @@ export type Guarantee =
 
 export class Violation extends Error {
   readonly guarantee: Guarantee;
-  /** The rule that was broken, without names and values: equal rules are taken for the same fault. */
+  /** The broken rule, without names or values. Violations of the same rule are grouped as one fault. */
   readonly rule: string;
 
   constructor(guarantee: Guarantee, rule: string, details: string) {

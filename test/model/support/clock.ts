@@ -1,7 +1,7 @@
 /** Virtual time. It starts at 08:00 UTC, years ahead, so that the database's own `now()` is always in the past. */
 export type Clock = {
   ms(): number;
-  /** The time for a write: no two are equal, as on a real clock. */
+  /** Advances the clock by 1 ms and returns the time, so that no two writes have the same timestamp. */
   tick(): Date;
   advance(ms: number): void;
 };

@@ -19,8 +19,9 @@ export type Change =
   | "rename"
   | "policy";
 /**
- * The fleet gets a site by `selector` or `priority`, loses it to a new fleet (`split`) or to none (`unassign`), or is
- * deleted, with an heir (`merge`) or without. `undo` reverts the selectors and labels of the last move.
+ * The fleet gains a site (`selector`, `priority`), loses it to a new fleet (`split`) or to no fleet (`unassign`), or is
+ * deleted (`delete`, or `merge` if another fleet takes its sites). `undo` reverts the selectors and labels of the last
+ * move.
  */
 export type Move = "selector" | "priority" | "split" | "unassign" | "merge" | "delete" | "undo";
 
@@ -39,7 +40,7 @@ export class Author {
   #reverted: Partial<Fleet> = {};
   #beforeMove: Git | undefined;
 
-  /** New values have never been committed before. */
+  /** Returns the fields that `change` sets. A new version or setting never repeats a value of an earlier commit. */
   change(git: Git, fleet: Fleet, change: Change, good: State | undefined): Partial<Fleet> {
     const i = (this.#serial += 1);
     const version = VERSIONS[i];

@@ -18,7 +18,10 @@ import { createResultCache, type ResultCache } from "./result-cache.ts";
 
 export type Database = {
   pool: Pool;
-  /** Hears what the pool notifies, before that statement returns. An earlier listener hears nothing from then on. */
+  /**
+   * Returns a listener that receives each notification before the notifying statement returns. It replaces the previous
+   * listener.
+   */
   newListener(): Listener;
   /** Removes everything but the artifacts. */
   clear(): Promise<void>;
@@ -52,7 +55,7 @@ export async function startDatabase(): Promise<Database> {
   await prepare(server.url);
   const client = new pg.Client({ connectionString: server.url });
   await client.connect();
-  // Its own connection: switching triggers off discards the prepared plans of the one that does it.
+  // Clearing uses a separate connection, because disabling triggers discards a connection's prepared plans.
   const cleaner = new pg.Client({ connectionString: server.url });
   await cleaner.connect();
   const clearing = await clearingStatement(client);
@@ -108,7 +111,7 @@ async function prepare(url: string): Promise<void> {
   }
 }
 
-/** Empties every table that is empty now. */
+/** Builds the statement that resets the database. It deletes all rows from the tables that are empty at this point. */
 async function clearingStatement(client: pg.Client): Promise<string> {
   const { rows } = await client.query<{ name: string }>(
     "select tablename as name from pg_tables where schemaname = 'public'",

@@ -8,7 +8,7 @@ type Episode = (random: Random, world: World) => Iterable<Step>;
 
 const randomFleet = (random: Random, world: World): number => Math.floor(random() * world.git.fleets.length);
 
-/** Users act while only some hosts are back. */
+/** Restarts the server, and lets users act while only some hosts have reconnected. */
 function* restartServer(random: Random, world: World): Iterable<Step> {
   const connected = world.hosts.filter(({ isConnected }) => isConnected);
   yield { do: "restart server" };
@@ -58,13 +58,16 @@ function* loseData(random: Random, world: World): Iterable<Step> {
   yield* [WAIT, { do: "commit", change: "lossy", policy, fleet: randomFleet(random, world) }, WAIT];
 }
 
-/** The configuration passes without a check while most hosts are offline, and reaches those by a catch-up with one. */
+/**
+ * Rolls out a lossy configuration without a data flow check while most hosts are offline. Those hosts then get it from
+ * a catch-up that has the check.
+ */
 function* loseDataLate(_random: Random, world: World): Iterable<Step> {
   const [first, ...late] = world.hostsOf(world.head.fleet).map(({ name }) => name);
   for (const name of late) yield { do: "host", name, event: "offline" };
   yield* [{ do: "commit", change: "lossy", policy: { waves: [] } }, { do: "resume" }, WAIT];
   yield { do: "commit", change: "policy", policy: { waves: [], maxConcurrent: 1, dataFlow: {} } };
-  // As a control host, it would make the loss look like an outage of the backend.
+  // As a comparison host, the first host would make the loss look like a backend outage.
   if (first !== undefined) yield { do: "host", name: first, event: "offline" };
   for (const name of late) yield { do: "host", name, event: "online" };
   yield* [WAIT, WAIT];

@@ -11,11 +11,11 @@ export const UNGATED: Policy = { waves: [CANARY, REST] };
 export const BAKED: Policy = { waves: [{ ...CANARY, bake: "30m" }, REST] };
 export const APPROVED: Policy = { waves: [CANARY, { ...REST, approval: "required" }] };
 export const ASKS_FIRST: Policy = { waves: [{ ...REST, approval: "required" }] };
-/** Long enough for any bake, and a whole day, so that a window is as open as before. */
+/** In minutes. Waiting this long outlasts any bake, and leaves the maintenance window open or closed as it was. */
 export const DAY = 24 * 60;
 export const UNTIL_WINDOW_CLOSED = 5 * 60;
 
-/** A bad change of each part, and what a fleet's first commit has instead. */
+/** One bad version and one bad configuration. `good` is the value in the fleet's first commit. */
 export const CHANGES = [
   { part: "version", good: { version: "0.160.0" }, bad: { version: "0.162.0" } },
   { part: "configuration", good: { batch: 100 }, bad: { batch: 102 } },

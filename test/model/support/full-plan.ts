@@ -1,4 +1,4 @@
-/** The oracle of the incremental planner: where no mark is left, a plan of all fleets finds nothing to write. */
+/** Checks the incremental planner: once it has processed all `plan_marks`, a plan of all fleets must write nothing. */
 import { planAll } from "../../../src/activities/plan/plan-fleets.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { readSnapshot } from "../../../src/store/gitops/gitops.ts";
@@ -10,7 +10,9 @@ async function readTables(pool: Pool): Promise<string[]> {
   return (await pool.query<{ row: string }>(selects.join(" union all "))).rows.map(({ row }) => row);
 }
 
-/** The rows that a plan of all fleets writes now. Undefined while marks wait for a plan. */
+/**
+ * Plans all fleets and returns the rows that this changed. Undefined if marks are unprocessed or there is no snapshot.
+ */
 export async function writtenByFullPlan(pool: Pool, now: Date): Promise<string[] | undefined> {
   const { rowCount } = await pool.query("select from plan_marks where kind <> 'timer' limit 1");
   const snapshot = rowCount === 0 ? await readSnapshot(pool) : undefined;

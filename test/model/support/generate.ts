@@ -30,7 +30,7 @@ export function randomPolicy(random: Random): Policy {
   return {
     waves: [
       wave("canary", 1, 0.15, 0.55),
-      // Always empty in a fleet of this size.
+      // This wave is always empty in fleets as small as the model's.
       ...(random() < 0.3 ? [wave("early", "10%", 0.6, 0.4)] : []),
       ...(random() < 0.35 ? [wave("three", 3, 0.3, 0.4)] : []),
       wave("rest", "100%", 0.6, 0.15),
@@ -47,7 +47,7 @@ export function randomPolicy(random: Random): Policy {
 const newChange = (random: Random): Change =>
   oneOf(random, ["version", "version", "configuration", "settings", "both"] as const);
 
-/** A policy with a data flow check, most of the time, in a world that reports its flow. */
+/** Returns a random policy. If hosts report their data flow, it usually has a data flow check. */
 export function policyFor(random: Random, world: World): Policy {
   const policy = randomPolicy(random);
   if (!world.hasFlow || random() < 0.2) return policy;
@@ -60,7 +60,10 @@ export const randomCommit = (random: Random, world: World): Step => ({
   policy: policyFor(random, world),
 });
 
-/** Up to the first change under a random policy: in one fleet or two, which are new or have had a successful rollout. */
+/**
+ * The first steps of a sequence. They create one or two fleets, sometimes with a successful rollout, and then commit a
+ * change with a random policy.
+ */
 export function openingSteps(random: Random, world: World): Step[] {
   const first: Step = { do: "commit", change: "policy" };
   const two: Step = { do: "two fleets", isFollowing: false };
@@ -94,7 +97,7 @@ export function openingSteps(random: Random, world: World): Step[] {
   ];
 }
 
-/** Mostly in the fleet with the newest rollout. */
+/** Picks a random step, usually for the fleet with the newest rollout. */
 export function nextStep(random: Random, world: World, hasReverted: boolean): Step {
   const busiest = world.rollouts.findLast(({ n }) => n > 0)?.fleet;
   const { fleets } = world.git;
@@ -189,7 +192,7 @@ const randomJoin = (random: Random): Step => ({
   site: oneOf(random, SITES),
 });
 
-/** Mostly of a host that a wave has taken, or that is in trouble. */
+/** Picks a random host event. Prefers hosts that are in a wave, offline, unhealthy, slow or failing. */
 function hostStep(random: Random, hosts: readonly Host[], newest: ShownRollout | undefined): Step {
   const isInWave = ({ name }: Host): boolean =>
     newest?.targets.some(({ host, wave }, i) => host === name && (wave !== null || i === 0)) === true;

@@ -1,5 +1,6 @@
 /**
- * Hosts as rows. They receive OpAMP messages from the API's real offer delivery, and write their reports as the API would.
+ * Simulated hosts, stored as database rows. They receive OpAMP messages from the API's real offer delivery, and write
+ * their reports as the API would.
  */
 import { createHash } from "node:crypto";
 import type { Connection } from "../../../src/api/opamp/transport/connection.ts";
@@ -26,35 +27,35 @@ import { NO_LISTENER } from "./workflows.ts";
 /** `fails` refuses whatever it has never run. `slow` keeps an offer unanswered until its behavior changes. */
 export type Behavior = "ok" | "fails" | "slow";
 /**
- * `current` and `released` go down only one step, and `permissive` has `update.allowDowngrade`. A `released` updater does
- * not report that setting. `image` has `container.versionSource: image`.
+ * `current` and `released` can downgrade only to their previous version, and `permissive` has `update.allowDowngrade`.
+ * A `released` updater does not report that setting. `image` has `container.versionSource: image`.
  */
 export type Updater = "current" | "released" | "permissive" | "image";
-/** `isAdopted`: its collector carries traffic already, with a configuration of its own. */
+/** `isAdopted`: the host's collector already carries traffic, with its own configuration. */
 export type NewHost = { version: string; behavior: Behavior; site: string; updater: Updater; isAdopted?: boolean };
 export type Host = NewHost & {
   name: string;
   uid: string;
   updaterUid: string;
-  /** From the install marker of the active version. */
+  /** The version that the active one replaced, as the updater's install marker records it. */
   previousVersion?: string;
   config: Config | null;
-  /** When its collector last started. */
+  /** When the host's collector last started. */
   startedMs: number;
   connectedMs: number;
   isConnected: boolean;
   isHealthy: boolean;
-  /** Versions and configurations that it has run. */
+  /** The versions and configurations that the host has run. */
   hasRun: Set<string>;
-  /** Its updater returns to the previous version from this one. */
+  /** A version whose install fails on this host, so that the updater rolls it back. */
   cannotInstall?: string | undefined;
-  /** The configurations that stop its collector, as if a file that they need was gone. */
+  /** Selects the configurations with which the collector cannot start, as if a required file were missing. */
   cannotRun?: ((config: Config) => boolean) | undefined;
   unanswered: Receipt | undefined;
   /** A batch size with which only this host delivers nothing. */
   losesWith?: number;
 };
-/** One message to a host. A part that it does not carry is undefined. */
+/** One message to a host. `version` or `config` is undefined if the message does not contain it. */
 export type Receipt = {
   host: Host;
   offer: ShownOffer;
@@ -210,7 +211,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     }
     if (config !== null && host.cannotRun?.(config) === true) {
       await refuse(receipt);
-      // An updater returns to the previous pair itself, and a supervisor leaves its collector down.
+      // An updater restores the previous version and configuration, but a supervisor leaves its collector down.
       if (receipt.version === undefined) await setHealthy(host, false);
       return true;
     }
@@ -234,7 +235,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     bare,
     answer,
     setHealthy,
-    /** The API loses its memory. */
+    /** Discards the in-memory delivery state, as a restart of the API does. */
     restartDelivery: (): void => void (delivery = startDelivery()),
 
     async add(name: string, installed: NewHost, isBare = false): Promise<Host> {
@@ -288,7 +289,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
       }
     },
 
-    /** The connection event of an updater that is stopped in an orderly way. */
+    /** Records the connection event of an updater's graceful shutdown. */
     sayGoodbye: (host: Host) =>
       addConnectionEvents(pool, [{ uid: host.updaterUid, at: clock.tick(), event: "disconnected", detail: GOODBYE }]),
 
@@ -297,7 +298,10 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
       await report(host.uid, { attributes: { site } });
     },
 
-    /** As `myrctl agents resync`. `deliver` gets the configuration, and the one that replaces it if the host refuses. */
+    /**
+     * Acts like `myrctl agents resync`. `deliver` gets the resent configuration, and then its replacement if the host
+     * refuses it.
+     */
     resync: (host: Host, deliver: (receipts: Receipt[]) => Promise<void>): Promise<void> =>
       runResync({ pool, clock, registry: agents as unknown as Registry }, host.uid, (direction) => {
         const offer = { id: "", recipient: host.uid, fleet: "resync", n: 0, attempt: null, direction };
@@ -305,7 +309,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
         return deliver(receipts.filter(({ config }) => config !== undefined));
       }),
 
-    /** As `myrctl agents delete` without `--force`. Returns whether the server accepted it. */
+    /** Acts like `myrctl agents delete` without `--force`. Returns whether the server accepted it. */
     async delete(host: Host): Promise<boolean> {
       if ((await deleteAgent(pool, host.uid, false, clock.tick()))?.outcome !== "deleted") return false;
       await deleteAgent(pool, host.updaterUid, true, clock.tick());

@@ -30,7 +30,7 @@ export type Fleet = Config & {
   fleet: string;
   version: string;
   policy: Policy;
-  /** The values of the label `site` that it selects. Default: every host. */
+  /** The values of the label `site` that the fleet selects. Default: every host. */
   sites?: string[];
   priority?: number;
   isEphemeral?: boolean;
@@ -50,7 +50,7 @@ export function fleetOf({ fleets, inventory }: Git, host: { name: string; site: 
     .toSorted((a, b) => (b.priority ?? 0) - (a.priority ?? 0) || (a.fleet < b.fleet ? -1 : 1))[0];
 }
 
-/** Followers keep their leader through a rename. */
+/** Applies `change` to the fleet `name`. A rename also updates the `follows` of that fleet's followers. */
 export const withChange = (fleets: readonly Fleet[], name: string, change: Partial<Fleet>): Fleet[] =>
   fleets.map((one) => ({
     ...one,
@@ -58,7 +58,7 @@ export const withChange = (fleets: readonly Fleet[], name: string, change: Parti
     ...(one.fleet === name && change),
   }));
 
-/** A collector with a batch size from this one up is healthy, and delivers nothing. */
+/** A collector with this batch size or a larger one stays healthy but delivers nothing. */
 export const LOSSY_BATCH = 900;
 export const isLossy = (config: Config | null): boolean => config !== null && config.batch >= LOSSY_BATCH;
 
@@ -139,7 +139,7 @@ type Rendered = {
 };
 const parsed = new Map<string, Config | null>();
 
-/** The settings in the bytes that a host received. Null: the base configuration, which has none of ours. */
+/** The settings in the bytes that a host received. Null for the base configuration, which has neither setting. */
 export function readConfig(body: Uint8Array): Config | null {
   const text = Buffer.from(body).toString("utf8");
   if (!parsed.has(text)) {

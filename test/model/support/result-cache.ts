@@ -6,18 +6,18 @@ import type pg from "pg";
 
 export type Result = { rows: unknown[]; rowCount: number | null };
 export type ResultCache = {
-  /** The result of `run`, now or earlier. One call at a time. */
+  /** Returns a cached result if it is still valid, and otherwise calls `run`. Calls must not overlap. */
   get(text: string, values: readonly unknown[], run: () => Promise<Result>): Promise<Result>;
-  /** For changes that the client does not hear: a rollback, or the writes of another connection. */
+  /** Empties the cache. Call it after changes that send no notice: a rollback, or another connection's writes. */
   forget(): void;
 };
-/** `tables`: what its result depends on. Undefined: it is never reused. */
+/** `tables` lists the tables that the result depends on. It is undefined if the statement is never cached. */
 type Statement = { tables: string[] | undefined; results: Map<string, { at: number; result: Result }> };
 
 const WRITTEN = "MW001";
 const ANY_TABLE = "*";
 const TABLES = "select tablename as name from pg_tables where schemaname = 'public'";
-/** Names that hide a table, or that can give another result each time. */
+/** Finds the views and functions that prevent caching, because they are volatile or may read tables indirectly. */
 const OPAQUE = `select viewname as name from pg_views where schemaname = 'public'
   union select proname from pg_proc where provolatile = 'v' or pronamespace = 'public'::regnamespace`;
 const CLOCKS = /\b(now|age|pg_\w+|\w+_timestamp|current_\w+|localtime\w*)\b/i;
@@ -53,7 +53,7 @@ export async function createResultCache(client: pg.Client): Promise<ResultCache>
   };
 }
 
-/** JSON has no big or infinite numbers. */
+/** Numbers become strings in the cache key, because JSON cannot represent a bigint or Infinity. */
 const isNumeric = (value: unknown): boolean => typeof value === "bigint" || typeof value === "number";
 
 async function reportWrites(client: pg.Client, tables: ReadonlySet<string>): Promise<void> {

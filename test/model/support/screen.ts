@@ -1,4 +1,7 @@
-/** What an operator can see of all rollouts, in one statement. The open offers only label what hosts receive. */
+/**
+ * What an operator can see of all rollouts, in one statement. The open offers are read only to match messages to their
+ * rollouts.
+ */
 import type { Holds } from "../../../src/domain/rollout/holds.ts";
 import type { Direction, Ending, Phase, RolloutState, WaveState } from "../../../src/domain/rollout/phases.ts";
 import type { Pool } from "../../../src/store/database.ts";

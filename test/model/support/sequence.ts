@@ -23,7 +23,7 @@ export type Run = {
 const RANDOM_STEPS = 10;
 
 export function runSeed(database: Database, seed: number): Promise<Run> {
-  // The generator's first numbers are close to each other for seeds that are.
+  // Scramble the seed, because similar seeds would give similar first random numbers.
   const random = seededChance(Math.imul(seed ^ (seed << 13), 0x9e3779b1));
   const hasEpisodes = seed % 3 === 0;
   const options = {

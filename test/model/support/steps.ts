@@ -168,7 +168,9 @@ export class Player {
       }
   }
 
-  /** All hosts are healthy, and a user lifts every stop and gives every approval: each host must reach what Git says. */
+  /**
+   * Makes all hosts healthy, lifts every stop and gives every approval. Each host must then reach its desired state.
+   */
   async #converge(): Promise<void> {
     const world = this.#world;
     const events = ["ok", "online", "recover"] as const;

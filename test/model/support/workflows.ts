@@ -21,7 +21,7 @@ export type Workflows = {
   turn(): Promise<void>;
   /** Makes the planner plan in the next turn, as a commit or its watchdog does. */
   poke(): void;
-  /** The planner or a workflow has work for the next turn. */
+  /** Whether the planner or a workflow has work for the next turn. */
   isPoked(): boolean;
   /** Signals a rollout's workflow, and starts it if it has ended, as the API does after a control. */
   wake(fleet: string, n: number): void;
@@ -30,7 +30,10 @@ export type Workflows = {
 };
 
 export const NO_LISTENER = { on: () => () => undefined } as unknown as Listener;
-/** The clock ticks a millisecond at each use, so this is a few turns. Both watching and parked waves meet every event. */
+/**
+ * A wave parks after a few turns, because each use of the clock adds 1 ms. So events are tested on both actively
+ * watched and parked waves.
+ */
 const PARK_AFTER_MS = 100;
 
 const idOf = (fleet: string, n: number): string =>
@@ -71,7 +74,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock, pat
     await server.turn();
     for (const name of await activities.watchSweeps({ names: SWEEP_NAMES, quantumMs: 0 }))
       await activities[name]({ idleMs: 0, quantumMs: 0 });
-    // The rollouts whose gates the sweeps have woken.
+    // Run the rollouts that the sweeps have signaled.
     if (server.hasWork) await server.turn(false);
     const { reason } = await activities.watchFleets({ fingerprint: planner.fingerprint, quantumMs: 0 });
     if (reason === "changed") poke();

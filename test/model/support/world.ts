@@ -1,4 +1,7 @@
-/** Fleets on the real engine: Git, hosts, an operator and time. Every action returns when the engine is at rest. */
+/**
+ * Fleets on the real engine: Git, hosts, an operator and time. Every action returns once the engine is idle ("at
+ * rest").
+ */
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { createHash } from "node:crypto";
 import { explainWhole } from "../../../src/api/views/explain-host.ts";
@@ -63,7 +66,7 @@ export class World {
   readonly clock = createClock();
   /** Everything that hosts received, in order. */
   readonly receipts: Receipt[] = [];
-  /** Deleted hosts too. */
+  /** All hosts that were ever added, including deleted ones. */
   readonly everyHost: Host[] = [];
   observe: (event: Event) => void = () => undefined;
   git: Git = { fleets: [EDGE], inventory: {} };
@@ -170,7 +173,7 @@ export class World {
     return applied;
   }
 
-  /** As `myrctl rollback FLEET [--to N]`. Returns whether the server has started a rollback. */
+  /** Acts like `myrctl rollback FLEET [--to N]`. Returns whether the server has started a rollback. */
   async rollBackFleet(fleet: string, to?: number): Promise<boolean> {
     const chosen = await chooseRollback(this.#database.pool, fleet, to);
     if (!("rollout" in chosen)) return false;
@@ -247,7 +250,7 @@ export class World {
     return host;
   }
 
-  /** A host that has only its updater. It is one of `hosts` once it has had its first install. */
+  /** Enrolls a host that has only an updater. The host appears in `hosts` after its first install. */
   async enroll(site = "a"): Promise<Host> {
     const host = await this.#add({ site }, true);
     await this.#rest();
@@ -271,13 +274,13 @@ export class World {
     await this.#rest();
   }
 
-  /** As pods that Kubernetes terminates. */
+  /** Disconnects the hosts gracefully, like pods that Kubernetes terminates. */
   async terminate(hosts: Host | readonly Host[]): Promise<void> {
     for (const host of [hosts].flat()) await this.#hosts.sayGoodbye(host);
     await this.setConnected(hosts, false);
   }
 
-  /** Unhealthiness lasts for a minute at least, which makes it a regression. */
+  /** Reports the host's health. If it is unhealthy, a minute passes, so that this counts as a regression. */
   async setHealthy(host: Host, isHealthy: boolean): Promise<void> {
     await this.reportHealth(host, isHealthy);
     if (host.isHealthy) return;
@@ -297,7 +300,7 @@ export class World {
     await this.#rest();
   }
 
-  /** Its collector is built without the batch processor, so no configuration of the repository fits it any more. */
+  /** Reports a collector without the batch processor, which every configuration in the repository needs. */
   async makeIncompatible(host: Host): Promise<void> {
     await this.#database.pool.query(
       `with known as (insert into component_sets (credential, hash, components, names)
@@ -328,13 +331,13 @@ export class World {
     if (step < minutes) await this.wait(minutes - step);
   }
 
-  /** The worker loses its memory and Temporal its workflows. */
+  /** Restarts the worker, and discards all running workflows. */
   async restart(): Promise<void> {
     this.#workflows = startWorkflows(this.#database.pool, this.#database.newListener(), this.clock, this.paths);
     await this.#rest();
   }
 
-  /** As `restart`, and every host has lost its connection. `setConnected` brings hosts back. */
+  /** Like `restart`, but also disconnects every host. Use `setConnected` to reconnect them. */
   async restartServer(): Promise<void> {
     const hosts = this.hosts.filter(({ isConnected }) => isConnected);
     for (const host of hosts) await this.#hosts.setConnected(host, false);
@@ -369,7 +372,7 @@ export class World {
     if (receipt.host.unanswered === undefined) this.observe({ is: "answer", receipt, isRefused });
   }
 
-  /** At rest: a turn that began with a plan has changed nothing. */
+  /** Runs turns until the engine is at rest, which is when a turn that includes planning changes nothing. */
   async #rest(): Promise<void> {
     this.#workflows.poke();
     for (let turns = 0; turns < MAX_TURNS; turns += 1) {
@@ -404,7 +407,7 @@ export class World {
     return receipts.length > 0 || this.#screen.text !== before;
   }
 
-  /** All hosts receive before any answers, as offers of one batch leave together. */
+  /** Delivers all messages before any host answers, because the offers of one batch are sent together. */
   async #deliver(receipts: Receipt[]): Promise<void> {
     this.receipts.push(...receipts);
     for (const receipt of receipts) this.observe({ is: "receipt", receipt });

@@ -11,7 +11,7 @@ import { DISTRIBUTION, FIRST, SECOND } from "../../host/support/releases.ts";
 import { site } from "../../host/support/site.ts";
 import { buildArchive, buildCollector, type GoSystem } from "../../support/processes/go-peers.ts";
 
-/** Passes preflight, and exits 1.5 s after each start. */
+/** A version whose collector passes preflight, and exits 1.5 s after each start. */
 export const CRASHING = "0.170.0";
 
 /** The collectors are built for this machine's processor, whatever `arch` says. */

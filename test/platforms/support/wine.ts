@@ -4,7 +4,7 @@ import { buildWindowsTools } from "../../support/processes/go-peers.ts";
 import { debianFiles } from "./debian-files.ts";
 import { share } from "./releases.ts";
 
-/** Debian 12's Wine 8 crashes Node.js 24. */
+/** These packages come from Debian 13, because Debian 12's Wine 8 crashes Node.js 24. */
 const PACKAGES =
   "wine wine64 libwine libc6 libunwind8 liblzma5 libz-mingw-w64 dash coreutils libgcc-s1 libselinux1 libpcre2-8-0 zlib1g";
 /** `C:\` as the host sees it. */

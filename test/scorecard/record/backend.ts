@@ -15,7 +15,7 @@ const REJECTED: Record<string, number> = { unknown: 1, trial: 0.4 };
 const GRPC_STATUS: Record<number, number> = { 200: 0, 401: 16, 403: 7, 404: 12, 429: 14, 503: 14 };
 const EMPTY = Buffer.alloc(0);
 
-/** Without `keep`, the backend saves the work of decoding. */
+/** `refusal` returns the HTTP status to fail with, if any. Without `keep`, the backend skips decoding where it can. */
 type Store = { refusal: () => number | undefined; keep: ((items: Item[]) => void) | undefined };
 
 /** The backend listens until the process ends. */

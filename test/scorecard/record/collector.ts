@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import type { Config } from "./scenario.ts";
 
-/** The supervisor waits as long before it kills a collector. */
+/** Matches the time that the supervisor waits before it kills a collector. */
 const STOP_GRACE_MS = 10_000;
 
 /** `address` is the host's own loopback address, so that all hosts can use the same ports. */

@@ -14,7 +14,7 @@ export type Item = {
 const streamOf = (name: unknown): string => /^[a-z]*/.exec(String(name))?.[0] ?? "";
 const timeOf = (nanos: Buffer | undefined): number => Number((nanos?.readBigUInt64LE() ?? 0n) / 1_000_000n);
 
-/** `signal` is any text that names it, such as the request's path. */
+/** `signal` is any text that contains the signal's name, such as the request's path. */
 export function otlpItems(signal: string, message: Buffer): Item[] {
   return fields(message, 1).flatMap((resource) => {
     const items = itemsOf(signal, resource);

@@ -7,7 +7,7 @@ export type Batch = { count: number; second: number; time: number };
 const SPANS_PER_TRACE = 5;
 /** The applications are older than every collector. */
 const APPLICATION_START = Date.now() - 3_600_000;
-/** They give an item a realistic size, so that one more attribute does not count as growth. */
+/** These attributes give an item a realistic size, so that one more attribute does not count as growth. */
 const USUAL_ATTRIBUTES = {
   "http.request.method": "GET",
   "http.route": "/api/orders/{id}",

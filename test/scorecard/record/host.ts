@@ -38,7 +38,9 @@ export class Host implements Destination {
     return this.#stop !== undefined;
   }
 
-  /** All hosts share one network, so no collector can really listen on 0.0.0.0. */
+  /**
+   * Whether the configuration binds this port to 0.0.0.0. The bind is simulated, because all hosts share one network.
+   */
   isOpenToOthers(port: number): boolean {
     return JSON.stringify(this.#config["receivers"]).includes(`"0.0.0.0:${port}"`);
   }
@@ -64,7 +66,7 @@ export class Host implements Destination {
     await stop?.();
   }
 
-  /** Records the collector's own metrics, at a phase that the seed decides. */
+  /** Records the collector's own metrics, at regular intervals whose offset depends on the seed. */
   readUntil(end: number, seed: string): Promise<void> {
     const { fastEveryMs } = FLOW_TIMING;
     return repeat(this.started + randomOf(seed)() * fastEveryMs, end, fastEveryMs, async () => {

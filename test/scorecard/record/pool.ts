@@ -50,7 +50,7 @@ export async function recordPool(
   }
   await Promise.all([...loops, until(end)]);
 
-  // The harm is that of the finished rollout, because the canary may never have had a sender.
+  // Measure the harm with the change on all members, because the canary may never have had a sender.
   for (const member of members) await member.stop();
   ledger.countAfterFrom(Date.now());
   for (const member of members) await member.start(after);

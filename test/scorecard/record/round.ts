@@ -23,7 +23,7 @@ const comparisonBasesOf = ({ base, controls = false }: Scenario): Base[] =>
   controls === true ? [base, base, base] : controls || [];
 const ownHostsOf = ({ pool, idleCanary }: Scenario): number => (pool ? sizeOf(pool) : idleCanary ? 2 : 1);
 
-/** Validates all configurations, then starts the hosts. One scenario can fail without the others. */
+/** Validates all configurations, then starts the hosts. A failed scenario does not affect the others. */
 export async function startRound(
   scenarios: readonly Scenario[],
   { binary, folder, timing }: Round,
@@ -72,7 +72,10 @@ export async function startRound(
   return new Map(scenarios.map((it) => [it, record(it)]));
 }
 
-/** Each base, as often as any one scenario needs it. */
+/**
+ * Returns one base per comparison host. Scenarios share these hosts, so each base appears as often as any one scenario
+ * needs it.
+ */
 function sharedComparisonHosts(scenarios: readonly Scenario[]): Base[] {
   const needs = scenarios.map(comparisonBasesOf);
   return [...new Set(needs.flat())].flatMap((base) => {

@@ -55,7 +55,7 @@ export type Source = {
   instances?: number;
 };
 
-/** A host before the change. Scenarios with the same base object share their controls, which saves CPU. */
+/** A host before the change. Scenarios with the same base object share their comparison hosts, which saves CPU. */
 export type Base = {
   traffic: Recording["traffic"];
   config: Config;
@@ -66,7 +66,7 @@ export type Base = {
 
 /**
  * Gateways behind a TCP balancer. The balancer gives each new connection to the next running member, so the base's
- * sources spread over the members in their order. The members other than the canary are the controls.
+ * sources spread over the members in their order. The other members are the comparison hosts.
  *
  * The canary may never see a sender. So the recorder changes all members after the recording, and counts for another
  * minute. Use sources that send in every minute, and no files.
@@ -76,14 +76,17 @@ export type Pool = {
   size?: number;
   /** `busy` is the member with the most connections at the change. `idle` needs fewer sources than members. */
   canary: "busy" | "idle";
-  /** At this time the busiest control restarts, unchanged, and the next connection goes to the canary. */
+  /** At this time the busiest comparison host restarts, unchanged, and the next connection goes to the canary. */
   peerRestartMs?: number;
 };
 
 export type Options = {
-  /** How long the canary has run at the change, if it is young. */
+  /** The canary's uptime at the change. Set it to model a recently started collector. */
   ageMs?: number;
-  /** `true` is three hosts like the base. A list, made with `withSources` or `idle`, gives each control its traffic. */
+  /**
+   * The comparison hosts. `true` means three hosts like the base. A list, made with `withSources` or `idle`, sets the
+   * traffic of each.
+   */
   controls?: boolean | Base[];
   /**
    * A canary with less traffic than the base, made with `withSources` or `idle`. The harm is then counted on a further

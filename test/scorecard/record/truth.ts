@@ -33,7 +33,7 @@ export class Ledger {
     this.#afterFrom = time;
   }
 
-  /** The old collector has exited. From now on, the change can cause older items to arrive. */
+  /** Call this when the old collector has exited. From then on, the change can cause older items to arrive. */
   noteStop(): void {
     this.#hasStopped = true;
   }
@@ -47,7 +47,10 @@ export class Ledger {
     }
   }
 
-  /** Each scrape of one collector's run should deliver as many points as the first one. Only a longer interval is intended. */
+  /**
+   * Records the host metrics expected from one collector run: each scrape should deliver as many points as the first
+   * one. The longer of the two scrape intervals is used, so that a shorter new interval counts as growth.
+   */
   offerScrapes(from: number, to: number): void {
     const { base, after } = this.#scenario;
     const intervalMs = Math.max(...[base.config, from < this.#changeTime ? base.config : after].map(scrapeIntervalMs));

@@ -1,8 +1,7 @@
 /**
- * The part of AWX's API v2 that launches job templates, as a real web server on loopback: tokens, templates with what they
- * prompt for and survey questions, inventories, jobs with their statuses, host summaries and events, cancelling, pages,
- * job slicing, and the paths of the gateway of Ansible Automation Platform 2.5.
- * A test plays the hosts, and says where it answers wrongly, late or not at all.
+ * A fake AWX server on loopback, with the part of API v2 that launches job templates: tokens, prompts and surveys,
+ * inventories, jobs, host summaries, events, cancellation, pagination, job slicing, and the gateway paths of Ansible
+ * Automation Platform 2.5. Tests simulate the hosts, and can inject wrong, late or missing responses.
  */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -16,17 +15,17 @@ export type StandInJob = {
   limit: string;
   extraVars: Record<string, unknown>;
   created: string;
-  /** By host name: how it went there. */
+  /** The job's result on each host, keyed by host name. */
   hosts: Map<string, "ok" | "failed" | "unreachable">;
   cancelRequested: boolean;
-  /** False: its events are still queued, so it has no host summaries yet. */
+  /** False while the job's events are still queued, so that it has no host summaries yet. */
   isProcessed: boolean;
-  /** From 1; 0 if it is no slice. */
+  /** The slice number, starting at 1. 0 if the job is not sliced. */
   slice: number;
 };
 export type StandInWorkflow = Pick<StandInJob, "id" | "limit" | "extraVars" | "created" | "cancelRequested"> & {
   slices: StandInJob[];
-  /** In place of the status that follows from its slices. */
+  /** Overrides the status that is derived from the slices. */
   status?: AwxStatus;
 };
 type Template = {
@@ -51,16 +50,16 @@ export type AwxServer = {
   hosts: Set<string>;
   groups: Set<string>;
   isGateway: boolean;
-  /** Slices too. The limit of a slice has only the hosts that it works on. */
+  /** All jobs, including slices. A slice's `limit` lists only the hosts of that slice. */
   jobs: StandInJob[];
   workflows: StandInWorkflow[];
   calls: Call[];
-  /** What a launched job does; nothing when absent: it stays pending. */
+  /** Simulates each launched job. If null, jobs stay pending. */
   play: ((job: StandInJob) => Promise<void>) | null;
-  /** Asked before each answer. */
+  /** Called for each request. Returns the fault to inject, if any. */
   fault: (call: Call) => Fault | undefined;
   launches(): number;
-  /** As it was at first, with these hosts in its inventory. */
+  /** Restores the initial state, with these hosts in the inventory. */
   reset(hosts: readonly string[]): void;
   close(): Promise<void>;
 };

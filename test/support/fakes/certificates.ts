@@ -8,11 +8,11 @@ export type TestAuthority = {
   /** PEM of the authority itself. */
   ca: string;
   issue: (of: {
-    /** Empty: none. */
+    /** If empty, the subject has no common name. */
     commonName: string;
     dns?: string[];
     ip?: string[];
-    /** Seconds from now. */
+    /** The validity period, in seconds from now. */
     from?: number;
     until?: number;
   }) => Promise<Issued>;

@@ -17,26 +17,32 @@ import { lowPort } from "../low-port.ts";
 import { CLONE, killGroup, outputOf, PATIENCE_MS, replaceEach, startAt, type Place } from "../page-steps.ts";
 import type { ServiceAddresses } from "../setup/services.ts";
 
-/** These need their images or root. The test's own PostgreSQL answers at the address of the first. */
+/**
+ * Services that are not started, because they need their images or root. The test's own PostgreSQL replaces
+ * `postgresql`.
+ */
 const NOT_STARTED = new Set(["postgresql", "temporal-ui", "depot-disks"]);
-/** Without `temporalImages`, the test's own development server stands in for these. */
+/** Without `temporalImages`, the test's own development server replaces these services. */
 const TEMPORAL = new Set(["temporal", "temporal-schema"]);
 const HOSTNAME = new URL("../processes/container-hostname.ts", import.meta.url).href;
-/** A service that listens here is given a port of its own. */
+/** Matches the listen addresses in a service's settings. Each is mapped to a free loopback port. */
 const LISTENER = /0\.0\.0\.0:(\d+)/g;
 const HEALTH_INTERVAL_MS = 2_000;
 
 type Options = {
-  /** With docker-compose.yml, `.env` and what is mounted. */
+  /** The folder with docker-compose.yml, `.env` and the mounted files. */
   project: string;
-  /** For the services' files and logs. */
+  /** The folder for the services' files and logs. */
   folder: string;
   /** The loopback address of all services. */
   host: string;
   services: ServiceAddresses;
-  /** From `buildTemporalImages`. With it, Temporal runs on PostgreSQL as the file says, at its usual ports on `host`. */
+  /**
+   * The result of `buildTemporalImages`. If set, Temporal runs on PostgreSQL as the compose file specifies, at its
+   * usual ports on `host`.
+   */
   temporalImages: string | undefined;
-  /** What else is replaced: addresses outside, and `service:port` where the test has chosen the port. */
+  /** Additional substitutions: external addresses, and each `service:port` whose local port the test has chosen. */
   places: Readonly<Record<string, string>>;
 };
 
@@ -57,7 +63,10 @@ export class ComposeEngine {
     this.places["/etc/temporal"] = join(options.temporalImages, "etc/temporal");
   }
 
-  /** `up --wait`: starts what does not run, each after its dependencies; with a name, that service alone. */
+  /**
+   * Like `docker compose up --wait`: starts the stopped services in dependency order. With `only`, starts just that
+   * service.
+   */
   async up(only?: string): Promise<void> {
     const variables = parseEnv(await this.#read(".env"));
     this.#file = parseCompose(await this.#read("docker-compose.yml"), variables);
@@ -67,18 +76,18 @@ export class ComposeEngine {
     for (const name of names) await this.#untilHealthy(name);
   }
 
-  /** `exec`: the standard output of a command in the service's surroundings. */
+  /** Like `docker compose exec`: runs a command in the service's environment, and returns its standard output. */
   async exec(name: string, argv: readonly string[]): Promise<string> {
     const [command = "", ...args] = argv.map((word) => this.#translate(name, word));
     const { cwd, env } = this.#place(name);
     return (await promisify(execFile)(command, args, { cwd, env })).stdout;
   }
 
-  /** `kill`: every process of the service at once. */
+  /** Like `docker compose kill`: kills all processes of the service. */
   async kill(name: string): Promise<void> {
     const child = this.running.get(name);
     if (child === undefined) throw new Error(`${name} does not run`);
-    // API and worker have process groups of their own; stopped, their parent cannot start them again
+    // The API and the worker have their own process groups. Suspend their parent first, so it cannot restart them.
     child.signal("SIGSTOP");
     const own = `${join(this.#options.folder, name)}/`;
     for (const { pid } of findProcesses((args) => args.some((arg) => arg.startsWith(own))))
@@ -91,7 +100,7 @@ export class ComposeEngine {
     const bin = join(this.#options.folder, "bin");
     await mkdir(bin, { recursive: true });
     await symlink(process.execPath, join(bin, "node"));
-    // the image's commands, from the sources
+    // Provide the image's commands as scripts that run the source files.
     for (const name of SERVER_PROGRAMS)
       await writeFile(join(bin, name), `#!/bin/sh\nexec node "${CLONE}/src/bin/${name}.ts" "$@"\n`, { mode: 0o755 });
     const { path } = await ensureTemporal(console.error);
@@ -104,7 +113,7 @@ export class ComposeEngine {
     return !NOT_STARTED.has(name) && (!TEMPORAL.has(name) || this.#options.temporalImages !== undefined);
   }
 
-  /** As PostgreSQL's image does at its first start. */
+  /** Sets the password from the compose file's secret, as the PostgreSQL image does at its first start. */
   async #setDatabasePassword(): Promise<void> {
     const { POSTGRES_USER = "", POSTGRES_PASSWORD_FILE = "" } = this.#service("postgresql").environment;
     const password = (await this.#files("postgresql")).get(POSTGRES_PASSWORD_FILE)?.trim() ?? "";
@@ -125,7 +134,7 @@ export class ComposeEngine {
       const here = (this.places[`${name}:${port}`] ??= `${this.#options.host}:${await lowPort()}`);
       if (fixed !== undefined) this.places[`${fixed}:${port}`] = here;
     }
-    // where connections to any loopback address come from
+    // Connections to any loopback address have the source address 127.0.0.1.
     if (fixed !== undefined) this.places[fixed] = "127.0.0.1";
   }
 
@@ -183,7 +192,7 @@ export class ComposeEngine {
 
   #translate(name: string, text: string): string {
     if (TEMPORAL.has(name)) {
-      // these take a host and a port as separate words
+      // The Temporal services take the host and the port as separate values.
       const { hostname, port } = new URL(this.#options.services.databaseUrl);
       const { host } = this.#options;
       const word = { postgresql: hostname, "5432": port, "0.0.0.0": host, "127.0.0.1": host }[text];

@@ -4,25 +4,25 @@ import { createServer, request, type IncomingMessage, type ServerResponse } from
 import type { AddressInfo, Socket } from "node:net";
 
 export type Passed = { method: string; path: string; status: number | undefined; sent: number; received: number };
-/** Asked for each request: the number of body bytes after which it is cut; undefined lets it through. */
+/** Returns the number of body bytes after which to interrupt a request, or undefined to forward all of it. */
 export type CutAfter = (method: string, path: string) => number | undefined;
 
 export type DepotProxy = {
   url: string;
   /** Requests since `forget`, in the order of their arrival. */
   passed: Passed[];
-  /** Bytes of both directions on the connections since `forget`, heads included. */
+  /** The bytes sent and received since `forget`, including HTTP headers. */
   wireBytes(): number;
   forget(): void;
   cutAfter: CutAfter;
-  /** Called when a request has come, before it goes on. */
+  /** Called for each request before it is forwarded. */
   arriving: (method: string, path: string) => void | Promise<void>;
-  /** While it hangs requests are taken and nothing is answered. */
+  /** While on, the proxy accepts requests but never answers them. */
   hang(on: boolean): void;
   close(): Promise<void>;
 };
 
-/** `target` may change with a restart of the node: it is asked for each request. */
+/** `target` is called for each request, because the depot's URL may change when it restarts. */
 export async function startDepotProxy(target: () => string): Promise<DepotProxy> {
   const sockets = new Set<Socket>();
   let before = 0;

@@ -1,6 +1,6 @@
 /**
- * For tests of whole processes: every effect is a numbered point before it, one after it and, for a write, one in its
- * middle. A run can list them, die at one by SIGKILL as by a power cut, or meet a disk that fails or is full there.
+ * Fault injection for a real updater process. Each side effect has a numbered fault point before and after it, and a
+ * write has one halfway. A run can list the points, or simulate a SIGKILL, a failed call or a full disk at one of them.
  *
  *   MYRIARCH_FAULT   record | kill:AT | fail:AT | full:AT      AT: a number of the list, or a label (`after start#2`)
  *   MYRIARCH_FAULT_FILE   file that each point is appended to, a JSON line each
@@ -17,7 +17,7 @@ type Position = "before" | "half" | "after";
 export type FaultPoint = { n: number; label: string };
 type Fault = { do: "record" } | { do: "kill" | "fail" | "full"; at: string };
 
-/** What a call answers when it fails, and whether a full disk makes it fail. */
+/** The error that each kind of call fails with, and whether it fails on a full disk. */
 const FAILURE: Record<EffectKind, { code: string; syscall: string; needsSpace: boolean }> = {
   create: { code: "ENOSPC", syscall: "open", needsSpace: true },
   write: { code: "ENOSPC", syscall: "write", needsSpace: true },
@@ -104,7 +104,7 @@ class FaultPoints {
     if (this.diskIsFull && FAILURE[kind].needsSpace) throw errorOf(kind);
   }
 
-  /** Whether the fault is to happen at this point, which thereby is counted and listed. */
+  /** Counts and logs this point, and returns whether the fault must be injected here. */
   private isHere(position: Position, kind: EffectKind, target: string): boolean {
     const name = `${position} ${kind} ${shorten(target, this.folders)}`.trimEnd();
     const times = (this.seen.get(name) ?? 0) + 1;
@@ -114,7 +114,7 @@ class FaultPoints {
     return this.fault.do !== "record" && [String(point.n), point.label].includes(this.fault.at);
   }
 
-  /** The call does not do its work. */
+  /** Injects the fault: kills the process, fails the call, or marks the disk as full. */
   private strike(kind: EffectKind): void {
     this.die();
     if (this.fault.do === "full") this.diskIsFull = true;

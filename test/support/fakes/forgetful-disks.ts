@@ -15,19 +15,21 @@ export type Turn = (operation: string, path: string) => Promise<unknown>;
 
 export type ForgetfulDisks = {
   paths: string[];
-  /** The file system of a process that starts now. */
+  /** Returns the file system for a newly started process. The previous process's calls fail from then on. */
   boot(): DepotFs;
   /** Simulates a process kill: pending operations stop, and written data stays. */
   kill(): void;
-  /** Power goes: the process is gone, and so is what was not fsynced, or some of it. */
+  /** Simulates a power loss: the process dies, and data that was not fsynced may be partly or completely lost. */
   cutPower(choose: Choose): void;
   state(disk: number): State;
   setState(disk: number, state: State): void;
   /** Replaces the disk with an empty one. */
   replace(disk: number): void;
-  /** Bytes of a file such as `artifacts/<sha256>`; `lasting`: what a power cut leaves for certain. */
+  /**
+   * Reads a file such as `artifacts/<sha256>`. With `lasting`, returns only what is certain to survive a power loss.
+   */
   read(disk: number, name: string, which?: "now" | "lasting"): Buffer | undefined;
-  /** Changes a stored file as a rotting disk would. */
+  /** Corrupts a stored file, to simulate bit rot. */
   damage(disk: number, name: string, change: (bytes: Buffer) => Buffer): void;
   /** Names in a folder, as they are now. */
   names(disk: number, folder: string): string[];

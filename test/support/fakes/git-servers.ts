@@ -1,6 +1,6 @@
 /**
- * Git servers that do as a test says, over the three transports that need one: SSH (ssh2), HTTPS (git's own http-backend),
- * and git's protocol. Each hands the connection to the system's git, or breaks it where the test wants.
+ * Git servers for SSH (ssh2), HTTPS (git's http-backend) and the `git://` protocol. Each passes the connection to the
+ * system's git, and can interrupt or stall the response.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -15,7 +15,7 @@ import ssh2 from "ssh2";
 import { lowPort } from "../low-port.ts";
 import { createTestAuthority, type Issued } from "./certificates.ts";
 
-/** `serve`; or send `afterBytes` of the answer and then close the connection, or nothing more. */
+/** `cut` closes the connection after `afterBytes` of the response. `silent` stops sending there, and leaves it open. */
 export type Behaviour =
   | { kind: "serve" }
   | { kind: "cut"; afterBytes: number }
@@ -25,17 +25,17 @@ export type GitServer = {
   port: number;
   behave: (next: Behaviour) => void;
   visits: () => number;
-  /** Resolves when a client has been left without an answer. */
+  /** Resolves when the `silent` behavior has stalled a response. */
   stalled: () => Promise<void>;
   close: () => Promise<void>;
 };
 
 const ENV = { PATH: process.env["PATH"], HOME: "/nonexistent", GIT_CONFIG_NOSYSTEM: "1", LC_ALL: "C" };
-// the tests' repositories may belong to another account
+// The test repositories may be owned by another user, which git refuses by default.
 const GIT = ["-c", "safe.directory=*"];
 
 type Control = Pick<GitServer, "behave" | "visits" | "stalled"> & {
-  /** The client's side of a `git upload-pack`. */
+  /** Starts `git upload-pack`, and connects it to the client. */
   serve(client: Duplex, cut: () => void): ChildProcess;
   visit(): void;
   /** Applies the configured fault to a response chunk, and notifies waiters of a stall. */
@@ -107,7 +107,7 @@ export async function createPlainGitServer(bare: string): Promise<GitServer> {
   const control = createControl(bare);
   const server = createServer((socket) => {
     control.visit();
-    // the request is one packet, but not one chunk: its length, then command, path and host
+    // The request is one pkt-line (length, command, path and host), but may arrive in several chunks.
     let request = Buffer.alloc(0);
     const read = (chunk: Buffer): void => {
       request = Buffer.concat([request, chunk]);
@@ -127,13 +127,13 @@ export async function createPlainGitServer(bare: string): Promise<GitServer> {
 export type SshGitServer = GitServer & {
   /** A line for a known_hosts file. */
   knownHost(): string;
-  /** A new key pair of the server, as after a reinstallation. */
+  /** Replaces the server's host key, as a reinstallation would. */
   changeHostKey(): Promise<void>;
-  /** The public key that may read. */
+  /** Sets the public key that is allowed to fetch. */
   allow(publicKey: string): void;
 };
 
-/** Not Ed25519: of every three hundred keys of that kind the library writes one that nothing can read. */
+/** Uses ECDSA, because about one in 300 Ed25519 keys that ssh2 generates is unreadable. */
 export const createSshKey = (): { private: string; public: string } =>
   ssh2.utils.generateKeyPairSync("ecdsa", { bits: 256 });
 
@@ -208,11 +208,11 @@ export async function createSshGitServer(bare: string): Promise<SshGitServer> {
 export type HttpsGitServer = GitServer & {
   /** The certificate authority that a client has to trust. */
   caFile: string;
-  /** The `Authorization` header that may read. */
+  /** Sets the `Authorization` header that requests must have. Undefined allows all requests. */
   allow(authorization: string | undefined): void;
-  /** What every request is answered, instead of Git. */
+  /** Sets a handler that answers all requests instead of Git. Undefined removes it. */
   answer(next: ((request: IncomingMessage, response: ServerResponse) => void) | undefined): void;
-  /** `Authorization` headers as they came, in order. */
+  /** The `Authorization` headers received so far, oldest first. */
   authorizations(): (string | undefined)[];
 };
 

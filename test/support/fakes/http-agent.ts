@@ -1,4 +1,4 @@
-/** An agent that polls over plain HTTP as the reference client does, one request at a time; a test decides when. */
+/** OpAMP agents that poll over plain HTTP, one request at a time, as the reference client does. */
 import { request as plain, type RequestOptions } from "node:http";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { decodeServerToAgent, encodeAgentToServer } from "../../../src/protocol/codec.ts";
@@ -10,11 +10,11 @@ import type { AgentToServer, ServerToAgent } from "../../../src/protocol/message
 export type HttpAnswer = {
   status: number;
   headers: Record<string, string | string[] | undefined>;
-  /** Undefined when the body is no ServerToAgent. */
+  /** Undefined if the body is not a valid ServerToAgent message. */
   message: ServerToAgent | undefined;
 };
 
-/** Posts bytes; headers may replace the usual ones. */
+/** Posts `body` to the OpAMP endpoint. `headers` override the default headers. */
 export function post(
   endpoint: string,
   body: Uint8Array,
@@ -49,7 +49,7 @@ function read(data: Buffer): ServerToAgent | undefined {
 }
 
 export type HttpAgent = {
-  /** Sends the next message with what changed. Follows a new UID. */
+  /** Sends the next message, with the fields in `more`. Adopts a new instance UID if the server assigns one. */
   say: (more?: Partial<AgentToServer>) => Promise<HttpAnswer>;
   uid: () => string;
 };
@@ -80,7 +80,7 @@ export function httpAgent(of: {
 
 const POLL_MS = 40;
 
-/** The agent's end as tests know it from the WebSocket, but polling: quick, so that no test waits for it. */
+/** An `AgentClient` that polls over HTTP instead of using a WebSocket. The interval is short, to keep tests fast. */
 export function createPollingClient(options: AgentClientOptions): AgentClient {
   let uid = options.instanceUid;
   let sequenceNum = 0n;
@@ -102,7 +102,7 @@ export function createPollingClient(options: AgentClientOptions): AgentClient {
       const answer = await post(options.endpoint, body, headers()).catch(() => undefined);
       connected = answer?.status === 200;
       if (answer?.status === 200 && answer.message !== undefined) return follow(answer.message);
-      // Only these are repeated; whatever else was answered, the message is lost.
+      // Retry only after a connection error, 429 or 503. After any other response, the message is dropped.
       if (stopped || (answer !== undefined && answer.status !== 429 && answer.status !== 503)) return;
       await new Promise((resolve) => {
         setTimeout(resolve, POLL_MS);

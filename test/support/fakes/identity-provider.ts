@@ -13,13 +13,16 @@ export type TestProvider = {
   issuer: string;
   /** Users by login name. */
   people: Map<string, Person>;
-  /** Changes what an identity token says; signed by the provider's key, or with `foreign` by another of the same name. */
+  /**
+   * Alters the claims of later ID tokens and signs them again. With `foreign`, uses a different key with the same key
+   * ID.
+   */
   spoil: (change: ((token: IdToken) => IdToken) | undefined, foreign?: boolean) => void;
-  /** As Google: Basic credentials are compared without percent-decoding them. */
+  /** With `rawBasic`, Basic credentials are compared without percent-decoding, as Google does. */
   quirks: { rawBasic: boolean };
-  /** Every code and token that it gave out. */
+  /** Every ID token and access token that the provider has issued. */
   secrets: string[];
-  /** Ends it, or starts it again on its port. */
+  /** Stops the provider. `start` restarts it on the same port. */
   stop(): Promise<void>;
   start(): Promise<void>;
 };
@@ -107,7 +110,7 @@ const configurationOf = (publicUrl: string, people: Map<string, Person>): Record
 
 type Answer = { status: number; url: URL; headers: Headers; body: string };
 export type Browser = {
-  /** One request, no redirect followed. Addresses of `publicUrl` go to the server under test. */
+  /** Sends one request without following redirects. Requests to `publicUrl` go to the server under test. */
   ask(url: string | URL, form?: Record<string, string>): Promise<Answer>;
   /** Signs in at the provider, starting from the server's `path`. Returns the callback URL without requesting it. */
   goToCallback(path: string, name: string): Promise<URL>;
@@ -116,7 +119,7 @@ export type Browser = {
   given: string[];
 };
 
-/** Keeps cookies by host, and sends none of one to another. */
+/** Opens a minimal browser that keeps the server's cookies separate from the provider's. */
 export function openBrowser(publicUrl: string, app: () => FastifyInstance, address = "10.9.0.1"): Browser {
   const own = new URL(publicUrl).host;
   const cookies = new Map<string, string>();

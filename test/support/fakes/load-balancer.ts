@@ -1,16 +1,16 @@
-/** A TCP balancer before several replicas: each new connection goes to one that answers, and all can be cut at once. */
+/** A TCP load balancer that sends each new connection to a random live replica. Tests can drop its connections. */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
 export type LoadBalancer = {
   port: number;
-  /** Connections at the moment, by the port that they go to. */
+  /** The number of open connections to each backend port. */
   open(): Map<number, number>;
   connections(): number;
   /** Counts since `forget`: WebSocket connections, and client chunks above 300 bytes. */
   said(): { connections: number; long: number };
   forget(): void;
-  /** The network breaks for a part of the connections, chosen by `chance`. */
+  /** Abruptly drops a random share of the connections. `share` is between 0 and 1. */
   cut(share: number): void;
   /** Closes every connection without losing client data, unlike `cut`. */
   hangUp(): void;

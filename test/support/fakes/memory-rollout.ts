@@ -41,11 +41,11 @@ export type MemoryRollout = {
   waves(): WaveState[];
   /** Hosts that run the new version. */
   updated(): number;
-  /** Waves wait for this before they are done. */
+  /** A running wave finishes only while `open` is true. */
   gate: { open: boolean };
   /** When each wave was started, by the clock of the server. */
   started: { k: number; atMs: number }[];
-  /** A newer change waits: tell the workflow to read again. */
+  /** Marks the rollout as being superseded by a newer change. The caller must then signal the workflow to reload it. */
   supersede(): void;
 };
 
@@ -84,9 +84,9 @@ export function createMemoryRollout(options: Options): MemoryRollout {
   const calls: ControlCall[] = [];
   const gate = { open: true };
   const started: MemoryRollout["started"] = [];
-  /** Null while hosts may begin. */
+  /** When the next maintenance window opens. Null while hosts may be updated. */
   let opensMs: number | null = null;
-  /** Reads the time, as an activity does. */
+  /** Returns the current time, and reevaluates the maintenance windows. */
   const look = async (): Promise<number> => {
     const nowMs = await now();
     const window = windows === undefined ? undefined : evaluateWindow(windows, NOTHING_MEASURED, nowMs);

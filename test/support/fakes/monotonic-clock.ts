@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from "vitest";
 
-/** Stops `performance.now()` until the end of the test, so that limits measured by it expire only when the test says so. */
+/** Stops `performance.now()` until the end of the test, so that timeouts based on it expire only through `advance`. */
 export function stopMonotonicClock(): { advance(ms: number): void } {
   let nowMs = performance.now();
   const spy = vi.spyOn(performance, "now").mockImplementation(() => nowMs);

@@ -2,7 +2,9 @@ import { writeFileSync } from "node:fs";
 import { systemFiles, TEMPORARY, type Files } from "../../../src/updater/disk/files.ts";
 import type { ServiceManager } from "../../../src/updater/host/service.ts";
 
-/** Ports that die before their `at`-th effect, as by kill -9: that effect and all later ones never happen. */
+/**
+ * Simulates a kill -9 before side effect number `at`: that file or service operation and all later ones throw instead.
+ */
 export class Mortal {
   effects = 0;
   readonly names: string[] = [];
@@ -29,7 +31,7 @@ export class Mortal {
     return {
       ...systemFiles,
       writeDurably: async (path, data, mode, owner) => {
-        // it may die in the middle as well: with the new file half written beside the old one
+        // A kill during a write leaves a half-written temporary file next to the old one.
         if (this.effects === this.at - 1) writeFileSync(`${path}${TEMPORARY}dead`, data.slice(0, data.length / 2));
         this.live(`write ${path}`);
         await systemFiles.writeDurably(path, data, mode, owner);

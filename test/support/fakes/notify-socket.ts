@@ -1,4 +1,4 @@
-/** A receiver of systemd's notifications: a real datagram socket, which Node cannot open, in Python. */
+/** Receives systemd notifications. A Python script opens the Unix datagram socket, because Node.js cannot. */
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,11 +7,11 @@ import { createInterface } from "node:readline";
 
 export type Notification = { text: string; pid: number | null };
 
-/** Which of the two programs is absent; the tests are skipped then, and say so. */
+/** Returns the name of a required program that is missing, so that tests can be skipped with that reason. */
 export const absentNotifyTool = (): string | undefined =>
   ["systemd-notify", "python3"].find((tool) => spawnSync(tool, ["--version"]).error !== undefined);
 
-/** Ends with `close`, or by itself when we do not read any more. */
+/** Starts the receiver. It exits on `close`, or when this process stops reading its output. */
 export async function openNotifySocket() {
   const folder = mkdtempSync(join(tmpdir(), "notify-"));
   const path = join(folder, "socket");
@@ -23,11 +23,11 @@ export async function openNotifySocket() {
     if (done === true) throw new Error("the receiver ended");
     return JSON.parse(value) as Notification;
   };
-  await next(); // it listens
+  await next(); // the first line means that the socket is listening
   return {
     path,
     next,
-    /** The next message that does something: `BARRIER=1` only asks whether those before it were read. */
+    /** Like `next`, but skips `BARRIER=1`, which only waits for the earlier messages to be read. */
     nextState: async (): Promise<Notification> => {
       for (;;) {
         const got = await next();

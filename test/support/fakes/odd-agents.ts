@@ -138,7 +138,7 @@ const customMessages = fc.tuple(
   record({ capability: text, type: text, data: bytes }),
 );
 
-/** `fleet`: the label that most hosts have. `offered`: the version that it gives them. */
+/** `fleet`: the label that most hosts have. `offered`: the version that their fleet offers. */
 export const oddHost = (fleet: string, offered: string) =>
   record({
     uids: fc.tuple(fc.noBias(uid), fc.noBias(uid)),
@@ -211,7 +211,10 @@ export async function connectRaw({
 
 export type ConnectedHost = { reportAgain: () => void; close: () => Promise<unknown> };
 
-/** The updater's custom messages count only once it is linked, so `reportAgain` sends them. */
+/**
+ * Connects a collector and its updater. Custom messages are sent later, by `reportAgain`, because the server ignores
+ * them until the updater is linked to its collector.
+ */
 export async function connectHost(to: { endpoint: string; token: string }, host: OddHost): Promise<ConnectedHost> {
   const { uids, effectiveConfig: effective, sequenceNum } = host;
   const describe = (name: string, reported: string, more: opamp.Attributes): opamp.AgentDescription => ({

@@ -1,4 +1,4 @@
-/** The part of oidc-provider that is used; it brings no types. */
+/** Types for the part of oidc-provider that the tests use. The package ships none. */
 declare module "oidc-provider" {
   import type { IncomingMessage, ServerResponse } from "node:http";
 

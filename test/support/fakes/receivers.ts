@@ -8,11 +8,11 @@ export type Received = { path: string; headers: IncomingHttpHeaders; body: strin
 export type WebReceiver = {
   url: string;
   got: Received[];
-  /** Default: 204. */
+  /** Sets the handler that answers requests. The default answers 204. */
   answer: (next: (it: Received, response: ServerResponse) => void) => void;
   /** Resolves after `n` requests. */
   count: (n: number) => Promise<void>;
-  /** Forgets what came, and answers as at first. */
+  /** Clears the recorded requests, and restores the default handler. */
   reset: () => void;
   close: () => Promise<void>;
 };
@@ -73,7 +73,7 @@ export async function createWebReceiver(): Promise<WebReceiver> {
   };
 }
 
-/** `refuse`: recipients that are not taken. */
+/** `refuse` lists the recipients that the server rejects with 550. */
 export async function createMailReceiver(
   options: SMTPServerOptions = {},
   refuse: readonly string[] = [],

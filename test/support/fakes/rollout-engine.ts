@@ -1,6 +1,6 @@
 /**
- * The rollout engine without database and clock: rows in memory, moved by the pure functions that the real one is moved by
- * (`checkControl`, `decide`, `deriveState`, `pickWave`, `evaluateThreshold`). Everything that it knows is in `rows`.
+ * An in-memory rollout engine without a database or a clock. It uses the real engine's pure functions (`checkControl`,
+ * `decide`, `deriveState`, `pickWave`, `evaluateThreshold`), and keeps all its state in `rows`.
  */
 import { clearedHolds } from "../../../src/domain/rollout/blockers.ts";
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
@@ -42,7 +42,7 @@ export type Rows = {
   approvals: Record<string, ApprovalEntry[]>;
   waves: { k: number; name: string; approval: Approval; state: WaveState; upTo: number; failuresFrom: number }[];
   hosts: EngineHost[];
-  /** Failures that count, by the wave of the host. */
+  /** All failures, each with its host's wave. `counts` is false once a control has reset the failure threshold. */
   failures: { wave: number | null; counts: boolean }[];
 };
 export type Offer = { host: string; attempt: number; direction: Direction; heldBy: string[]; wave: number | null };
@@ -186,7 +186,7 @@ function noteFailure(rows: Rows, host: EngineHost): void {
   unsend(rows, "pause");
 }
 
-/** As the workflow's loop: until there is nothing to do but wait. */
+/** Mirrors the workflow's loop: acts on each decision until the rollout has to wait. */
 function goOn(engine: Engine, cap: number): void {
   const { rows } = engine;
   for (let guard = 0; guard < 200; guard += 1) {
@@ -212,7 +212,7 @@ export const decideViewOf = (rows: Rows): DecideView => ({
   windowOpensMs: null,
 });
 
-/** As after every change of real rows. */
+/** Recomputes the rollout's state, as the real store does after every change. */
 export function refresh(rows: Rows): void {
   if (isFinalState(rows.state)) return;
   rows.state = deriveState({
@@ -272,7 +272,7 @@ export function runWave(engine: Offering, k: number, cap: number): boolean {
   return false;
 }
 
-/** Newest wave first. True when everything that was updated is back. */
+/** Sends rollback offers, newest wave first. Returns true once no host is left to roll back. */
 export function rollBack(engine: Offering, cap: number): boolean {
   const { rows } = engine;
   for (const host of rows.hosts)

@@ -45,7 +45,7 @@ export const seenOf = (rows: {
 const FINAL = ["succeeded", "failed", "aborted", "rolled_back", "superseded"];
 export const isFinal = (state: string): boolean => FINAL.includes(state);
 
-/** The table of the controls. */
+/** Predicts whether the engine applies, ignores or refuses a control in the given state. */
 export function expected(control: Control, at: Seen, hasReason: boolean): Expected {
   if (isFinal(at.state)) {
     if (control === "retry")

@@ -1,6 +1,6 @@
 /**
- * Hosts as rows. Each takes its open offer through the gate that the API uses (so a hold that commits first is seen),
- * and reports steps, versions and health as the API would store them. Scripts say what a host does with an offer.
+ * Simulated hosts, stored as database rows. Each receives its offer through the API's own check, so a hold that commits
+ * first blocks it. Reports are written as the API would store them. A host's `Script` decides how it responds.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { mayLeave } from "../../../src/domain/agents/offer-check.ts";
@@ -12,22 +12,24 @@ import { createListener } from "../../../src/store/listen.ts";
 import { offerFactsOf, lockOpenOffer, markSent, type OpenOffer } from "../../../src/store/offer/offers-delivery.ts";
 import { deleteAgents } from "../database.ts";
 
-/** Capabilities: status and remote configuration; status, packages and health of an updater. */
+/**
+ * OpAMP capabilities: status and remote configuration for a collector, and status, packages and health for an updater.
+ */
 const COLLECTOR_CAN = 0x2 | 0x1;
 const UPDATER_CAN = 0x2819;
 
 export type Script =
   /** Updates and is healthy. */
   | "ok"
-  /** Its own check fails: it returns to the version before. */
+  /** Fails the health check, and rolls back to the previous version. */
   | "rolls_back"
-  /** Refuses before the stop. */
+  /** Rejects a configuration, or fails an update before it stops the collector. */
   | "fails"
   /** Refuses the next configuration, and takes the one after it. */
   | "fails_once"
   /** Never answers. */
   | "silent"
-  /** Says that it succeeded; its collector goes on with the old version. */
+  /** Reports success, but the collector keeps running the old version. */
   | "lies"
   /** Reports this step and waits there. */
   | { stopsAt: Step }
@@ -52,12 +54,12 @@ export type RowHosts = {
   addMany(prefix: string, count: number, options?: { version?: string; connected?: boolean }): Promise<RowHost[]>;
   find(name: string): RowHost;
   script(name: string, script: Script): void;
-  /** Goes on with whatever offer is open, after a script changed. */
+  /** Makes the host process its open offer again. Call it after changing the host's script. */
   kick(name: string): Promise<void>;
-  /** Forgets all hosts; the next ones carry the label of this fleet. */
+  /** Deletes all hosts. Hosts that are added later get this fleet's label. */
   reset(fleet: string): Promise<void>;
   set(name: string, columns: Record<string, unknown>): Promise<void>;
-  /** Every package offer that left, in order. */
+  /** Every offer that was sent, oldest first. */
   sent: { host: string; kind: string; direction: string; version: string | null; at: number }[];
   /** Host counts by version. */
   versions(): Promise<Record<string, number>>;
@@ -89,7 +91,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
     if (host !== undefined && payload !== undefined && !closed) track(deliver(host, payload));
   });
 
-  /** Delivers an offer as the API does: locks the rollout, checks the gate and sets `sent_at`. */
+  /** Delivers an offer as the API does: locks the rollout, checks that the offer may be sent, and sets `sent_at`. */
   async function deliver(host: RowHost, recipient: string): Promise<void> {
     if (host.script === "unsent" && recipient === host.updater) return;
     const offer = await transaction(pool, async (tx) => {
@@ -213,7 +215,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
       const { updater = true, connected = true, attributes = {}, serviceName = "otelcol-contrib" } = options;
       const host: RowHost = { uid: randomUUID(), updater: randomUUID(), name, script: options.script ?? "ok", version };
       list.push(host);
-      // Together: a plan in between would refuse the host for lack of an updater.
+      // Use one transaction, because a plan between the two inserts would reject the host for having no updater.
       await transaction(pool, async (tx) => {
         await tx.query(insert, [
           host.uid,
@@ -263,7 +265,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
       const host = find(name);
       for (const recipient of [host.updater, host.uid]) {
         const offer = await lockOpenOffer(pool, recipient);
-        // The offer was already sent, so the gate does not apply.
+        // The offer was already sent, so holds no longer apply to it.
         if (offer !== undefined && offer.sentAt !== null) await take(host, offer);
       }
     },

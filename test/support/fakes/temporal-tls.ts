@@ -1,4 +1,4 @@
-/** Mutual TLS with a private authority in front of Temporal's development server, which speaks none itself. */
+/** A mutual TLS proxy with a private CA in front of Temporal's development server, which does not support TLS. */
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { connect, type AddressInfo } from "node:net";
@@ -6,7 +6,10 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { createTestAuthority } from "./certificates.ts";
 
-/** `settings` is the section `temporal` of a server that may connect; its files are written into `folder`. */
+/**
+ * Returns `settings`, the `temporal` configuration section for connecting through the proxy. Writes its PEM files to
+ * `folder`.
+ */
 export async function startTemporalTls(folder: string, behind: string) {
   const { ca, issue } = await createTestAuthority();
   const serverName = "temporal.example.com";

@@ -12,7 +12,7 @@ const ROLES = ["root", "timestamp", "snapshot", "targets"];
 const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 const days = (count: number): string => new Date(Date.now() + count * 86_400_000).toISOString().replace(/\.\d+Z$/, "Z");
 
-/** What a request gets: its file, a status, or nothing at all. */
+/** How the repository answers requests: with the file, with status 500, or never. */
 export type Mood = "serves" | "fails" | "hangs";
 
 export type TufRepository = {
@@ -27,7 +27,7 @@ export type TufRepository = {
   close(): Promise<void>;
 };
 
-/** Publishes `trusted_root.json`; its metadata but the root expires `expiresInDays` from now. */
+/** Publishes `trusted_root.json`; all metadata except the root expires `expiresInDays` from now. */
 export async function serveTufRepository(trustedRoot: string, expiresInDays = 7): Promise<TufRepository> {
   const files = publish(Buffer.from(trustedRoot), days(expiresInDays));
   const requests: string[] = [];

@@ -15,7 +15,7 @@ export type VirtualScenario = {
   seed: number;
   /** In the order of the rollout. */
   hosts: readonly TrafficSpec[];
-  /** Cumulative sizes. */
+  /** The cumulative number of hosts that each wave reaches. */
   waves: readonly number[];
   /** How long the hosts have reported before the rollout starts, at time 0. */
   historyMs: number;
@@ -26,10 +26,10 @@ export type VirtualScenario = {
   outage?: { fromMs: number; untilMs: number };
 };
 export type VirtualOutcome = {
-  /** `regressed`: it stopped at the first failed host. */
+  /** `regressed` means that the rollout stopped at the first host that failed its check. */
   end: "succeeded" | "regressed" | "stuck";
   endMs: number;
-  /** Of the hosts that were offered the change. */
+  /** The data flow checks of the hosts that were offered the change. */
   checks: FlowCheck[];
   /** When the gate held the rollout. */
   heldMs: number[];

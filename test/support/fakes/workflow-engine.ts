@@ -37,10 +37,10 @@ export type WorkflowEngine = {
   rows: Rows;
   offers: Offer[];
   activities: Activities;
-  /** Controls that the workflow has handed on, also those that change nothing. */
+  /** How many controls the workflow has passed to `applyControl`, including those that changed nothing. */
   asked(): number;
   report(host: string, outcome: "succeeded" | "failed"): void;
-  /** What the API does without a workflow, once the rollout has ended. */
+  /** Applies a control directly, as the API does once the rollout and its workflow have ended. */
   control(control: ControlName, by: string, reason: string | undefined): Verdict;
   /** Waits for a condition, and rechecks it whenever the rows change. */
   until(holds: () => boolean, orElse: () => Error): Promise<void>;

@@ -67,7 +67,9 @@ export async function update(pool: Pool, n: number, hosts: number): Promise<void
   for (const ms of [1_000, 2_000, 3_000]) await advanceAttempts(pool, FLEET, n, new Date(now.getTime() + ms));
 }
 
-/** A quarter of the hosts each is updated, in flight, waiting in the wave, and without a wave. */
+/**
+ * Seeds an open rollout with four equal groups of hosts: updated, in flight, pending in the wave, and without a wave.
+ */
 export async function seedBusyFleet(url: string, pool: Pool, count: number): Promise<void> {
   const uids = await addHosts(url, pool, count);
   await putArtifact(pool, VERSION);
@@ -90,7 +92,7 @@ export async function seedBusyFleet(url: string, pool: Pool, count: number): Pro
   for (const statement of TROUBLES) await pool.query(statement);
 }
 
-/** SQL: one in 16 hosts, spread over all phases. */
+/** An SQL condition that selects one in 16 hosts by the last digit of the UID, regardless of phase. */
 const isIn = (host: string, digit: string): string => `right(${host}::text, 1) = '${digit}'`;
 
 const TROUBLES = [

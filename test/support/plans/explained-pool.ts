@@ -1,7 +1,7 @@
 /** A pool that records the work of each statement, as PostgreSQL counts it. */
 import { openPool, type Pool } from "../../../src/store/database.ts";
 
-/** `rows`: the most that any one step of the plan has looked at. `pages`: the buffers that all steps have used. */
+/** `rows` is the most rows that any one plan node has read. `pages` is the total number of buffers used. */
 export type StatementWork = { text: string; rows: number; pages: number };
 
 type PlanNode = {

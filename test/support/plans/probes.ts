@@ -148,7 +148,7 @@ export const FLEET_PROBES: Record<string, Probe> = {
   },
   pruneCatchUpTargets: (db, { now }) => pruneCatchUpTargets(db, tomorrow(now), 1_000),
   pruneRollouts: async (db, { now }) => {
-    // Two later successes put the first rollout below the horizon.
+    // Retention can prune the first rollout only after two later ones have succeeded.
     await db.query(`update rollouts set state = 'succeeded', finished_at = now() where n = ${OPEN}`);
     await db.query(
       `insert into rollouts select (jsonb_populate_record(r, '{"n": ${OPEN + 1}}')).* from rollouts r where n = ${OPEN}`,
@@ -220,7 +220,10 @@ export async function withRollback<T>(pool: Pool, work: (single: Pool) => Promis
   }
 }
 
-/** Each leaves the planner with other statistics, when they run in this order after `seedBusyFleet`. */
+/**
+ * Statements that leave PostgreSQL with stale, fresh or no planner statistics. Run them in this order after
+ * `seedBusyFleet`.
+ */
 export const STATISTICS = {
   stale: "select",
   fresh: "analyze",

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 
 export const canBreakLogs = process.platform === "linux" && spawnSync("unshare", ["-rm", "true"]).status === 0;
 
-/** A full file system that only this program sees, with the file `filler`. */
+/** A command prefix that mounts a private, full file system at `folder`. The file `filler` takes up all its space. */
 export const onFullDisk = (folder: string, redirect = ""): string[] => [
   "unshare",
   process.getuid?.() === 0 ? "-m" : "-rm",

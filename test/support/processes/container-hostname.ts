@@ -1,6 +1,6 @@
 /**
- * For `node --import`: the host name is that of HOSTNAME, as in a container. Replicas name their staging queues by it, and
- * a real host name of one's own needs root.
+ * Loaded with `node --import` to make `os.hostname()` return HOSTNAME, as in a container. Replicas name their staging
+ * queues after the host name, and changing the real one needs root.
  */
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";

@@ -13,7 +13,7 @@ import { lowPort } from "../low-port.ts";
 const SCRIPT = fileURLToPath(new URL("../../../src/bin/myriarch-depot.ts", import.meta.url));
 export const TOKENS = { control: "control-token-0123456789", read: "read-token-0123456789" };
 
-/** Limits of a client whose requests must succeed. A killed depot refuses at once, whatever the limit. */
+/** Long timeouts for clients whose requests must succeed. Connections to a killed depot still fail at once. */
 export const PATIENT = { connectTimeoutMs: 120_000, idleTimeoutMs: 120_000, confirmTimeoutMs: 120_000 };
 
 export type DepotProcess = {
@@ -21,20 +21,23 @@ export type DepotProcess = {
   controlUrl: string;
   readUrl: string;
   disks: string[];
-  /** Ends it as a machine failure would. */
+  /** Kills the depot with SIGKILL. */
   kill(): Promise<void>;
-  /** Starts it again on the same disks and ports. */
+  /** Restarts the depot with the same disks and ports. */
   start(): Promise<void>;
-  /** Asks it to end; resolves with its exit code. */
+  /** Sends SIGTERM, and resolves with the exit code. */
   stop(): Promise<number | null>;
   /** Digests on each disk. */
   files(): Promise<string[][]>;
   stderr(): string;
-  /** What `myriarch-depot status` prints for people on its machine. */
+  /** The text output of `myriarch-depot status` for this depot. */
   status(): Promise<string>;
 };
 
-/** A group of nodes below one temporary folder, with more settings if they are given. `remove` ends and removes them all. */
+/**
+ * Starts depots in one temporary folder, and adds `settings` to each configuration. `remove` kills them and deletes the
+ * folder.
+ */
 export async function startDepots(
   count: number,
   settings: object = {},

@@ -1,6 +1,7 @@
 /**
- * A program that starts the embedded services in the folder given as argument, says where in one ready line, and ends as
- * the quickstart does. Tests kill it. With a second argument it also starts that script as a program of ours.
+ * A program for tests to kill. It starts the embedded services in the folder given as the first argument, prints their
+ * addresses in one ready line, and shuts down as the quickstart does. A second argument names a script to run with
+ * `startProgram`.
  */
 import { startProgram } from "../../../src/embedded/program.ts";
 import { startServices } from "../../../src/embedded/services.ts";

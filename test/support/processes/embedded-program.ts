@@ -1,4 +1,4 @@
-/** A program of ours for tests of `startProgram`: serves health, says ready on standard output, ends on TERM. */
+/** A program for tests of `startProgram`. It answers health checks, prints a ready line, and exits on SIGTERM. */
 import { createServer } from "node:http";
 
 const [, mode] = process.argv.slice(2);

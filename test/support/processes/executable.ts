@@ -12,14 +12,14 @@ import { FAULTY_UPDATER, type UpdaterPrograms } from "./updater-scripts.ts";
 /** The timeout of a hook that may have to build. */
 export const BUILD_MS = 600_000;
 const NAME = "updater-executable";
-/** More than what goes into an executable: hashing all of it costs less than bundling to find out. */
+/** A superset of the executable's sources. Hashing all of them is faster than bundling to find the exact set. */
 const INPUTS = [
   "src/**/*.{ts,js,mjs,json}",
   "test/support/**/*.ts",
   "scripts/{build-executable,packaging/bundle,packaging/inject,packaging/licenses}.ts",
   "{package.json,package-lock.json,tsconfig.json,LICENSE}",
 ];
-/** Every change to the sources leaves another 130 MB in the cache. */
+/** Unused builds are deleted after this time, because every source change adds 130 MB to the cache. */
 const KEEP_UNUSED_MS = 2 * 3_600_000;
 
 /** Like `buildExecutable`, but copies the result of an earlier build from the same sources. */

@@ -79,6 +79,6 @@ const workers = [
 ];
 const runs = workers.map((worker) => worker.run());
 keepStartingJobs({ pool, listener, client, now, log, sweepMs: 2_000 });
-flushCompileCache(); // a killed process does not write it
+flushCompileCache(); // a killed process would not write the cache on exit
 console.log("ready");
 await Promise.all(runs);

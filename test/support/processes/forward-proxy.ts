@@ -10,7 +10,7 @@ import { eventually } from "../eventually.ts";
 import { lowPort } from "../low-port.ts";
 
 export type ForwardProxy = {
-  /** With credentials. */
+  /** The proxy's URL, including credentials. */
   url: string;
   port: number;
   /** The request lines so far, such as `CONNECT mirror.test:8443`. */
@@ -36,7 +36,9 @@ export async function resolvingOnly(folder: string, names: readonly string[]): P
   return ["unshare", "-rm", "sh", "-c", script, etc];
 }
 
-/** It requires credentials, and allows CONNECT only to `connectPorts`, as most proxies do for port 443. */
+/**
+ * Starts a proxy that requires credentials, and allows CONNECT only to `connectPorts`, as most proxies do for port 443.
+ */
 export async function startForwardProxy(names: readonly string[], connectPorts: number[]): Promise<ForwardProxy> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-proxy-"));
   const port = await lowPort();

@@ -1,6 +1,6 @@
 /**
- * A worker's reading of the repository as a process of its own, so that a test can kill it: settings as JSON, and how often
- * to fetch and read. Prints the commit of each round.
+ * Fetches and reads the repository as a worker does, in a separate process that a test can kill. The arguments are the
+ * settings as JSON and the number of rounds. Prints the commit and the number of files after each round.
  */
 import { createGitRemote } from "../../../src/git/remote.ts";
 import type { GitRemoteSettings } from "../../../src/git/settings.ts";

@@ -30,7 +30,7 @@ const die = (): never => {
   throw new Error("still alive");
 };
 
-/** The pool, with a kill before a commit while `isDue`. */
+/** Makes the pool kill this process just before a commit, if `isDue` returns true. */
 function deadlyPool(pool: Pool, isDue: () => boolean): Pool {
   return pool.on("connect", (client) => {
     const query = client.query.bind(client) as (...args: unknown[]) => Promise<unknown>;
@@ -83,7 +83,7 @@ const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.io }),
 ];
 const runs = workers.map((worker) => worker.run());
-flushCompileCache(); // a killed process does not write it
+flushCompileCache(); // a killed process would not write the cache on exit
 process.on("message", (assignment: Assignment) => {
   run = runnerOf(assignment);
   process.send?.("ready");

@@ -9,7 +9,7 @@ import { cached } from "../cache.ts";
 
 const MODULES = join(import.meta.dirname, "../../interop/peers");
 const SUPERVISOR = "github.com/open-telemetry/opentelemetry-collector-contrib/cmd/opampsupervisor";
-/** Level 9 takes ten times as long. */
+/** The fastest level. Level 9 takes ten times as long. */
 const GZIP_LEVEL = 1;
 
 /** `old` is upstream's 0.149.0, `current` its 0.164.1. */
@@ -17,13 +17,13 @@ export type Generation = "old" | "current";
 
 export type GoSystem = "linux" | "windows";
 
-/** What a copy of the collector claims to be. The code is that of its generation, whatever the version says. */
+/** A test collector release. `version` is only what it reports; `generation` selects its actual code. */
 export type Release = {
   version: string;
   generation: Generation;
-  /** Component types that it lacks. */
+  /** Component types that this release lacks. */
   without?: readonly string[];
-  /** It starts, is healthy, and exits after this Go duration. */
+  /** If set, the collector starts healthy and exits after this Go duration. */
   exitsAfter?: string;
 };
 
@@ -37,7 +37,10 @@ export const buildWindowsTools = (): Promise<string> => buildModule("windows-too
 
 export const buildReference = (): Promise<string> => buildModule("reference", ".");
 
-/** One link per generation serves all releases: each is a copy with a line appended (test/interop/peers/release). */
+/**
+ * Each generation is compiled only once. A release is a copy of that binary with a line appended
+ * (test/interop/peers/release).
+ */
 export async function buildCollector({ generation, ...claims }: Release, os?: GoSystem): Promise<string> {
   return withClaims(await buildModule(moduleOf("collector", generation), ".", ["release"], os), claims);
 }

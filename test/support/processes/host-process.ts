@@ -1,4 +1,4 @@
-/** Starts `embedded-host.ts` and reads what it says. */
+/** Starts `embedded-host.ts` and captures its output. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -17,7 +17,7 @@ export const PROGRAM = fileURLToPath(new URL("./embedded-program.ts", import.met
 
 type Options = { env?: NodeJS.ProcessEnv; uid?: number; gid?: number };
 
-/** The host in a process group of its own, as a shell would start it. */
+/** Starts the host program in its own process group, as a shell would. */
 export function startHost(args: string[], { env = {}, ...account }: Options = {}): Host {
   const inherited = { ...process.env };
   delete inherited["DATABASE_URL"];
@@ -44,7 +44,9 @@ export function startHost(args: string[], { env = {}, ...account }: Options = {}
   return { child, said: () => said, ready, ended: once(child, "close") as Host["ended"] };
 }
 
-/** Every process that has the folder on its command line: host, servers, programs (guards name only process ids). */
+/**
+ * Finds the processes with `dataDir` on their command line. Guards have only PIDs there, so use `guardsOf` for them.
+ */
 export const processesOf = (dataDir: string): ProcessInfo[] =>
   findProcesses((args) => args.some((argument) => argument.includes(dataDir)));
 

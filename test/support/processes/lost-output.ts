@@ -16,7 +16,7 @@ export type Provocation<T> = {
   log: () => Promise<string>;
   /** Makes the collector fail, with another configuration for each `n`. */
   provoke: (n: number) => Promise<T>;
-  /** Checks a try whose cause the supervisor lost. */
+  /** Called with the result of each try in which the supervisor lost the collector's error. */
   whenLost?: (result: T) => void;
 };
 

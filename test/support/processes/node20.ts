@@ -10,7 +10,7 @@ const INTEGRITY: Readonly<Record<string, string>> = {
 
 export const hasNode20 = PLATFORM in INTEGRITY;
 
-/** The folder of its executable. */
+/** Downloads Node.js 20 if necessary, and returns the folder of its executable. */
 export async function node20Folder(): Promise<string> {
   const pin = {
     name: `node-${PLATFORM}`,

@@ -1,7 +1,7 @@
 /**
- * A worker that delivers notifications, as a process of its own that a test kills. With `hold` no delivery comes to its end:
- * `sent`: the receiver has it, and no row says so; `written`: the row says so, and Temporal does not know.
- * Each message from the test replaces the targets and `hold`.
+ * A notification worker in a separate process, for tests to kill. `hold` makes every delivery hang: `sent` after the
+ * receiver has the message but before the row is updated, and `written` after the update but before Temporal gets the
+ * result. Each message from the test replaces the targets and `hold`.
  */
 import { readFile } from "node:fs/promises";
 import { flushCompileCache } from "node:module";
@@ -70,14 +70,14 @@ const connection = await NativeConnection.connect({ address });
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
 const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: { codePath: input.codePath } }),
-  // A held delivery keeps its slot, and so does each of its retries. The default of 100 would leave late deliveries none.
+  // Every hanging delivery and each of its retries occupies a slot, so the default of 100 slots would run out.
   await Worker.create({ ...options, taskQueue: QUEUES.notify, maxConcurrentActivityTaskExecutions: 1_000 }),
 ];
 const runs = workers.map((worker) => worker.run());
 const client = new Client({ connection: await Connection.connect({ address }), namespace });
 const listener = await createListener({ url: input.databaseUrl, channels: Object.values(CHANNELS), onError });
 keepNotifying({ pool, listener, client, now, log: { warn: (fields: unknown) => console.error(fields) } });
-flushCompileCache(); // a killed process does not write it
+flushCompileCache(); // a killed process would not write the cache on exit
 process.on("message", (assignment: Assignment) => {
   current = activitiesOf(assignment);
   process.send?.("ready");

@@ -9,9 +9,9 @@ export const OLD = "0.149.0";
 export const NEW = "0.150.0";
 /** A release that lacks the batch processor. */
 export const WITHOUT_BATCH = "0.151.0";
-/** A release without the extension by which the supervisor speaks with it. */
+/** A release without the `opamp` extension, which the supervisor needs to communicate with it. */
 export const WITHOUT_OPAMP = "0.152.0";
-/** A release that starts, is healthy for a moment, and ends by itself; again and again. */
+/** A release that crash-loops: after each start it is healthy for a moment, and then exits. */
 export const ENDS_EARLY = "0.153.0";
 const RELEASES = [
   { version: OLD },
@@ -23,13 +23,13 @@ const RELEASES = [
 
 export type Peers = {
   supervisor: string;
-  /** `reference client|server`: the reference library. */
+  /** The path of a program that runs the reference library, as `reference client` or `reference server`. */
   reference: string;
-  /** The collector that says it is this version. */
+  /** Returns the path of the collector binary that reports this version. */
   collector: (version: string) => string;
 };
 
-/** Why the tests with real peers cannot run here, said in one line; undefined: they can. */
+/** Returns the reason to skip the tests with real peers, or undefined if they can run. */
 export function skipPeers(): string | undefined {
   if (spawnSync("go", ["version"]).status === 0) return undefined;
   const why = "no Go here to build the real OpAMP peers";
@@ -53,7 +53,7 @@ export async function openPeers(): Promise<Peers> {
   };
 }
 
-/** The release archive of `version`, which holds the collector that says it is `of`. */
+/** The release archive of `version`, with a collector binary that reports the version `of`. */
 export const archiveOf = async ({ collector }: Peers, version: string, of = version): Promise<Buffer> =>
   await readFile(await buildArchive(version, collector(of)));
 
@@ -63,8 +63,8 @@ export const metricsArgs = (port: number): string[] => [
 ];
 
 /**
- * Upstream's supervisor and the collector in Go for a host of the stage. Without its own metrics endpoint, so that several
- * collectors of one machine do not meet on port 8888.
+ * Host software that consists of upstream's supervisor and the Go collector. By default the collector's own metrics are
+ * off, so that several collectors on one machine do not conflict on port 8888.
  */
 export const realSoftware = (
   { supervisor, collector }: Peers,

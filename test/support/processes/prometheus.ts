@@ -14,7 +14,7 @@ import { createTestAuthority } from "../fakes/certificates.ts";
 import { lowPort } from "../low-port.ts";
 
 export type Prometheus = {
-  /** Named `prometheus`. */
+  /** The analysis provider for this server. Its name is `prometheus`. */
   provider: AnalysisProvider;
   /** Sets `metric{host_name}` for each host, and waits until queries see it. */
   set(metric: string, values: Record<string, number>): Promise<void>;

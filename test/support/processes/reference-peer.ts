@@ -1,4 +1,7 @@
-/** The reference library as a process (test/interop/peers/reference), and the JSON lines that it says. */
+/**
+ * Runs the OpAMP reference library (test/interop/peers/reference) as a process, and collects the JSON lines that it
+ * prints.
+ */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -10,7 +13,7 @@ export type ReferencePeer = {
   said: readonly Said[];
   /** The events of this name so far. */
   heard(event: string): Said[];
-  /** Ends it as its user would; resolves with its exit code. */
+  /** Sends SIGINT, and resolves with the exit code. */
   stop(): Promise<number | null>;
 };
 

@@ -10,15 +10,15 @@ import { lowPort } from "../low-port.ts";
 
 export type Replica = {
   port: number;
-  /** Its process; undefined while it does not run. */
+  /** Undefined while the replica is not running. */
   pid(): number | undefined;
   start(): Promise<void>;
-  /** kill -9; resolves when it is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   kill(): Promise<void>;
 };
 export type Replicas = {
   all: readonly [Replica, ...Replica[]];
-  /** `secrets.keyFile` of them all: what signs download tokens. */
+  /** The content of the replicas' shared `secrets.keyFile`, which signs download tokens. */
   key: Uint8Array;
   stop(): Promise<void>;
 };
@@ -29,7 +29,7 @@ type Options = {
   count: number;
   /** The `agents` section of the configuration. */
   agents?: { acceptRate?: number; offlineAfter?: string };
-  /** Default: a repository that is not there. */
+  /** Defaults to a repository that does not exist. */
   gitUrl?: string;
   /** The depots' read token, if the test has depots. */
   depotReadToken?: string;
@@ -37,7 +37,7 @@ type Options = {
   env?: Readonly<Record<string, string>>;
 };
 
-/** Starts them all; each keeps its port over restarts. */
+/** Starts `count` replicas. Each keeps its port across restarts. */
 export async function startReplicas(options: Options): Promise<Replicas> {
   const root = await mkdtemp(join(tmpdir(), "myriarch-replicas-"));
   const key = randomBytes(32).toString("hex");

@@ -1,5 +1,7 @@
-/** A worker of the rollout engine as a process of its own, so that a test can kill it: database, address, namespace,
- * workflow bundle. */
+/**
+ * A rollout worker in a separate process, for tests to kill. The arguments are the database URL, the Temporal address,
+ * the namespace and the path of the workflow bundle.
+ */
 import { flushCompileCache } from "node:module";
 import { Client, Connection } from "@temporalio/client";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
@@ -34,6 +36,6 @@ const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.observe }),
 ];
 const runs = workers.map((worker) => worker.run());
-flushCompileCache(); // a killed process does not write it
+flushCompileCache(); // a killed process would not write the cache on exit
 console.log("ready");
 await Promise.all(runs);

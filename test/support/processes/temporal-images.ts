@@ -20,7 +20,7 @@ export function buildTemporalImages(): Promise<string> {
     const source = (await goIn("temporal", ["list", "-m", "-f", "{{.Dir}}", MODULE])).trim();
     await cp(join(source, "schema/postgresql"), join(etc, "schema/postgresql"), { recursive: true });
     await promisify(execFile)("chmod", ["-R", "u+w", etc]); // Go's module cache is read-only
-    // Alpine's sh knows pipefail, and Debian's does not.
+    // Use bash, because the script needs pipefail, which Alpine's sh supports and Debian's does not.
     const entrypoint = await readFile(join(source, "docker/scripts/sh/entrypoint.sh"), "utf8");
     await writeFile(join(etc, "entrypoint.sh"), entrypoint.replace("#!/bin/sh", "#!/bin/bash"), { mode: 0o755 });
   });

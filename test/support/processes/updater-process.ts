@@ -41,7 +41,7 @@ import { FROM_SOURCE, updaterProgram, type UpdaterPrograms } from "./updater-scr
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 
 const SUPERVISOR = join(import.meta.dirname, "../../../src/demo/host/supervisor.ts");
-/** Only a failure takes so long: on a machine with other work a host of three processes needs its time to start. */
+/** This deadline is generous, because a host's three processes start slowly on a busy machine. */
 const DEADLINE_MS = 150_000;
 
 /** A demo release with its real binary. */
@@ -113,7 +113,7 @@ export class RecordingOpamp {
   }
 }
 
-/** It may have ended since it was seen. */
+/** Kills a leftover process. It is not an error if the process has already exited. */
 function killLeft(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
@@ -141,7 +141,7 @@ export class ProcessHost {
     this.archives = archives;
   }
 
-  /** 0.160.0 put there by hand; nothing runs yet. */
+  /** Creates a host with a manually installed 0.160.0. Starts none of its processes. */
   static async create(archives: ArchiveServer, authority: SigningAuthority): Promise<ProcessHost> {
     const host = new ProcessHost(await RecordingOpamp.start(), archives);
     const [collectorPort, healthPort] = [await lowPort(), await lowPort()];
@@ -208,7 +208,9 @@ export class ProcessHost {
     return [...updaterProgram(this.programs, env), command, "--config", this.config];
   }
 
-  /** Starts the updater; resolves when it says that it is ready. It is killed at the named point (`fault-points.ts`). */
+  /**
+   * Starts the updater, and resolves when it is ready. With `killedAt`, it is killed at that point (`fault-points.ts`).
+   */
   async start(killedAt?: string): Promise<void> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
     const env = { ...this.env, ...fault };
@@ -241,7 +243,7 @@ export class ProcessHost {
     if (code !== 0) throw new Error(said);
   }
 
-  /** Runs the command `recover` to its end; it is killed at the named point. */
+  /** Runs the `recover` command, and waits for it to exit. With `killedAt`, it is killed at that fault point. */
   async recover(killedAt?: string): Promise<{ code: number | null; signal: NodeJS.Signals | null; said: string }> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
     const env = { ...this.env, ...fault };
@@ -266,7 +268,7 @@ export class ProcessHost {
   get status(): PackageStatus | undefined {
     return this.opamp.stateOf(true).packageStatuses?.packages.get("");
   }
-  /** As the collector's own supervisor reports it. */
+  /** The collector's version, as its supervisor reports it. */
   get reportedVersion(): string | undefined {
     const { agentDescription } = this.opamp.stateOf(false);
     return agentDescription && textAttribute(agentDescription.identifyingAttributes, "service.version");
@@ -319,7 +321,7 @@ export class ProcessHost {
     }
   }
 
-  /** Names in a folder that match, once there is one. */
+  /** Waits until `folder` has a file that matches `name`, and returns all matching names. */
   async untilFile(folder: string, name: RegExp): Promise<string[]> {
     const found = () => readdirSync(folder).filter((it) => name.test(it));
     if (found().length > 0) return found();
@@ -348,7 +350,7 @@ export class ProcessHost {
     return this.child?.exitCode ?? null;
   }
 
-  /** Stops the updater, ends what it left, and removes the folder. */
+  /** Stops the updater, kills leftover processes, and removes the folder. */
   async destroy(): Promise<void> {
     if (this.child !== undefined && this.child.exitCode === null && this.child.signalCode === null)
       await this.signal("SIGTERM");

@@ -1,6 +1,6 @@
 /**
- * Tools of tests that are written in Python: each in an environment of its own in the cache folder, every package pinned by
- * hash (`<name>.txt` beside this file).
+ * Installs the Python tools that tests use, each in its own virtual environment in the cache folder. `<name>.txt` next
+ * to this file pins every package by hash.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -13,7 +13,7 @@ import { cacheFolder } from "../../../src/embedded/tool-folders.ts";
 const run = promisify(execFile);
 const INSTALL_MS = 300_000;
 
-/** Path of the program; undefined: there is no Python that can make an environment, `why` says more. */
+/** The program's path. If it is undefined, the tool is unavailable and `why` gives the reason. */
 export type PythonTool = { path: string } | { path: undefined; why: string };
 
 /** The environment variable `variable` overrides the program's path. */

@@ -1,13 +1,10 @@
-/** The fuzzing client. `MYRIARCH_SCHEMATHESIS` names another one than that of schemathesis.txt. */
+/** Finds the API fuzzer. Set `MYRIARCH_SCHEMATHESIS` to use another program than the one pinned in schemathesis.txt. */
 import { spawn } from "node:child_process";
 import { findPythonTool, type PythonTool } from "./python-tool.ts";
 
 export const findSchemathesis = (): Promise<PythonTool> => findPythonTool("schemathesis", "MYRIARCH_SCHEMATHESIS");
 
-/**
- * Runs it to its end, or until `forMs` is over: then it is interrupted as by Ctrl-C, and says what it found so far. The text
- * is everything that it printed.
- */
+/** Runs schemathesis. After `forMs` it gets SIGINT, and reports its findings so far. `text` is its complete output. */
 export function runSchemathesis(
   path: string,
   args: readonly string[],

@@ -1,4 +1,4 @@
-/** Rows of every resource of the API, and the parameters that name them, for a client that asks for everything. */
+/** Rows for every API resource, and the path parameters that identify them, for tests that call every operation. */
 import type { Pool } from "../../../src/store/database.ts";
 import { audit } from "../../../src/store/auth/audit.ts";
 import { registerDepot } from "../../../src/store/depot/depots.ts";
@@ -7,7 +7,7 @@ import { insertManyTargets } from "./rollout-rows.ts";
 
 const ARTIFACT = "0190c000-0000-7000-8000-000000000001";
 
-/** Parameters of operations as a configuration of schemathesis (TOML). */
+/** A schemathesis configuration (TOML) with example values for the path parameters. */
 export const EXAMPLES = `
 [parameters]
 "path.fleet" = "demo"
@@ -66,7 +66,7 @@ export async function insertEverything(pool: Pool): Promise<void> {
     );
 }
 
-/** The blueprint of the fleet, with a secret that somebody wrote into Git. */
+/** Adds the fleet's blueprint, which contains a plain-text secret. */
 async function insertBlueprint(pool: Pool): Promise<void> {
   const blueprint = {
     kind: "Blueprint",

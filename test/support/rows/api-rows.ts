@@ -7,7 +7,10 @@ export const HOSTS = {
   edgeUpdater: "0190a000-0000-7000-8000-00000000000a",
 } as const;
 
-/** Two collectors (one connected and healthy, with a linked updater; one offline), and a fleet of Git that wants 0.162.0. */
+/**
+ * Inserts two collectors whose desired version is 0.162.0. One is healthy and has a linked updater; the other is
+ * offline.
+ */
 export async function insertHosts(pool: Pool): Promise<void> {
   await pool.query(
     `insert into agents (uid, kind, kind_reason, credential, host_name, service_name, version, os, arch, connected, healthy,
@@ -68,7 +71,7 @@ export const POLICY = {
   approvalTimeoutMs: null,
 };
 
-/** Rollout demo/1 to 0.162.0: wave canary ended with edge-1, wave rest waits for an approval with core-1. */
+/** Inserts rollout demo/1 to 0.162.0. Wave `canary` has updated edge-1, and wave `rest` awaits approval for core-1. */
 export async function insertRollout(pool: Pool): Promise<void> {
   await pool.query("insert into fleets (name, next_n) values ('demo', 2) on conflict (name) do update set next_n = 2");
   await pool.query(

@@ -1,4 +1,7 @@
-/** Archives and depots as replication leaves them: one release everywhere, one degraded and revoked, one that nobody needs. */
+/**
+ * Rows of three depots and four artifacts: one fully replicated, two with missing copies, and one that failed
+ * verification.
+ */
 import type { Pool } from "../../../src/store/database.ts";
 import { transaction } from "../../../src/store/database.ts";
 import {

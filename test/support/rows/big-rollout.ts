@@ -1,4 +1,4 @@
-/** Rollout edge-us/9 as an on-call operator meets it: paused by its threshold in the second of four waves. */
+/** Rows for rollout edge-us/9, which its failure threshold has paused in the second of four waves. */
 import type { Pool } from "../../../src/store/database.ts";
 
 const POLICY = {
@@ -16,11 +16,11 @@ const POLICY = {
   spacingMs: 0,
   approvalTimeoutMs: null,
 };
-/** Hosts of the two waves that began; the others wait. */
+/** The number of hosts in the two waves that have started. All other hosts are pending. */
 const BEGAN = 241;
 const PREFLIGHT = "preflight: validate ended with 1; see journal of myriarch-updater";
 
-/** `targets` in all, at least 300: 179 succeeded, 25 failed, 37 in flight, the rest pending. */
+/** `targets` is the total, and must be at least 300: 179 succeeded, 25 failed, 37 in flight, the rest pending. */
 export async function insertBigRollout(pool: Pool, targets: number): Promise<void> {
   await pool.query("insert into fleets (name, next_n) values ('edge-us', 10)");
   await pool.query(
@@ -85,7 +85,7 @@ async function insertHosts(pool: Pool, targets: number): Promise<void> {
   );
 }
 
-/** The updater's steps for an attempt that failed at the third. */
+/** The updater's steps for an attempt that failed its preflight check. */
 function failedSteps(): object[] {
   const at = (agoS: number): string => `${BigInt(Date.now() - agoS * 1_000) * 1_000_000n}`;
   return [

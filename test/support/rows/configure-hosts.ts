@@ -1,4 +1,4 @@
-/** Hosts that run their desired configuration already, so that no first configuration keeps them apart in a rollout. */
+/** Marks all hosts as running their desired configuration, so that a rollout does not treat them as new hosts. */
 import { renderAll } from "../../../src/activities/plan/plan-render.ts";
 import { assignAgents } from "../../../src/domain/fleet/assign.ts";
 import type { GitObject } from "../../../src/domain/gitops/kinds.ts";

@@ -1,4 +1,4 @@
-/** Minutes of flow reports, stored and settled as an API process does it, without waiting for them. */
+/** Stores and aggregates minutes of flow reports as an API process does, without waiting in real time. */
 import { MINUTE_MS, MinuteTotals, startOf } from "../../../src/domain/delivery/minute-sums.ts";
 import type { FlowSummary, Signal } from "../../../src/domain/data-flow/summary.ts";
 import type { Pool } from "../../../src/store/database.ts";
@@ -7,7 +7,7 @@ import { storeFlowReports } from "../../../src/store/data-flow/flow-reports.ts";
 
 export const minutesAgo = (minutes: number): number => startOf(Date.now(), MINUTE_MS) - minutes * MINUTE_MS;
 
-/** `exporters`: items by ID. A negative number failed. */
+/** `exporters` maps each exporter ID to its number of sent items. A negative number means failed items. */
 export const minuteReport = (
   accepted: number,
   exporters: Record<string, number>,
@@ -30,7 +30,10 @@ export const minuteReport = (
   restarts: 0,
 });
 
-/** Each host sends its report for so many minutes, through an API process of its own. Returns when the last one ends. */
+/**
+ * Stores each host's report once per minute, as if each host used a different API process. Returns the end time of the
+ * last minute.
+ */
 export async function feedMinutes(
   pool: Pool,
   fromMs: number,
@@ -52,7 +55,9 @@ export async function feedMinutes(
   return fromMs + minutes * MINUTE_MS;
 }
 
-/** A change of the fleet that updated these hosts at that time and succeeded. `policy`: the frozen one. */
+/**
+ * Inserts a successful rollout that updated `hosts` at `atMs`, and returns its number. `policy` is in its stored form.
+ */
 export async function insertSucceeded(
   pool: Pool,
   fleet: string,

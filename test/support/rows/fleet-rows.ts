@@ -1,4 +1,4 @@
-/** Rows behind the pages of fleets and agents: a fleet whose version may be chosen, with hosts in every state that a view has. */
+/** Rows for the fleet and agent pages: a fleet with a version choice, and hosts in the states that these pages show. */
 import { createHash } from "node:crypto";
 import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
 import type { Pool } from "../../../src/store/database.ts";
@@ -64,7 +64,9 @@ const OBJECTS = [
   },
 ];
 
-/** To be called after `insertHosts` and `insertSnapshot`: edge-1 runs a configuration of ours and drifted from it. */
+/**
+ * Call this after `insertHosts` and `insertSnapshot`. It makes edge-1 drift from the configuration that it was sent.
+ */
 export async function insertFleetPages(pool: Pool): Promise<void> {
   await pool.query("update snapshots set objects = $1", [JSON.stringify(OBJECTS)]);
   const hash = createHash("sha256").update(SENT).digest();
@@ -82,7 +84,9 @@ export async function insertFleetPages(pool: Pool): Promise<void> {
   );
 }
 
-/** Collectors of fleet `many`, all offline and not as wanted. */
+/**
+ * Inserts offline collectors with an outdated version. The first ten have no fleet, and the others belong to `many`.
+ */
 export async function insertManyAgents(pool: Pool, count: number): Promise<void> {
   await pool.query(
     `insert into agents (uid, kind, kind_reason, credential, host_name, service_name, version, os, arch, connected, healthy, link,

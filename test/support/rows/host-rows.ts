@@ -48,7 +48,7 @@ export async function insertOddHosts(pool: Pool): Promise<void> {
   ]);
 }
 
-/** Half an hour of reports from edge-1 with a gap. The last one is of now, with 100 spans a second. */
+/** Half an hour of reports from edge-1 with a gap. The last report is current, and has 100 spans per second. */
 export async function insertHostFlow(pool: Pool): Promise<void> {
   const minutesAgo = Array.from({ length: 30 }, (_, index) => 29 - index).filter((ago) => ago < 10 || ago > 14);
   const reports = minutesAgo.map((ago) => {

@@ -1,4 +1,4 @@
-/** Compares everything that is read from kept counts with a recount of the rows. */
+/** Compares the stored counters, and the values that are read from them, with a recount of the underlying rows. */
 import { isDeepStrictEqual } from "node:util";
 import type { Pool } from "../../../src/store/database.ts";
 import { getRollout, IS_CHANGED, MAY_RETRY } from "../../../src/store/rollout/rollouts.ts";
@@ -9,7 +9,7 @@ import { IS_FAILURE, readWaveFacts } from "../../../src/store/views/rollout-fact
 const CURRENT = "targets t join attempts a using (fleet, n, host, attempt)";
 const TAKES_SLOT = "finished_at is null and phase <> 'pending' and code is distinct from 'moved'";
 
-/** Of each table: its keys, and the same keys of every row that it counts. */
+/** For each counter table: its key columns, and a query that returns those keys with -1 for every counted row. */
 const TABLES = {
   attempt_counts: [
     "fleet, n, wave, direction, phase, was_offered, takes_slot, target_joined, target_changed, lacks_way_back",

@@ -59,7 +59,7 @@ export async function insertOtherFleet(pool: Pool): Promise<void> {
   await insertViolation(pool, fleet, 2);
 }
 
-/** Failures that every user learns of, with details that name the other fleet. */
+/** Inserts failures that every user can see, with details that name the other fleet. */
 export async function insertSharedFailures(pool: Pool): Promise<void> {
   await pool.query(
     "update gitops_state set state = 'error', error_code = 'invalid_revision', error_message = 'fleets/zebra.yaml: 1 error'",

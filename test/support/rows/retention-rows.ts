@@ -6,7 +6,7 @@ import { digest } from "../worlds/depot.ts";
 
 const PROVED = { identity: "i@refs/tags/v1", issuer: "o", repository: "r", logIndex: "1", signedAt: [] };
 
-/** A verified artifact of otelcol-contrib, wanted since `at`. */
+/** Inserts a verified otelcol-contrib artifact that depots should store since `at`. */
 export async function givenArtifact(
   pool: Pool,
   version: string,
@@ -21,7 +21,10 @@ export async function givenArtifact(
   return { id, sha256 };
 }
 
-/** Registers depots and lets each list these digests, on its two disks, in an execution at the present generation. */
+/**
+ * Registers the depots in `nodes`, and records that each has listed its digests on `disks` disks at the current
+ * generation.
+ */
 export async function givenListing(
   pool: Pool,
   execution: string,

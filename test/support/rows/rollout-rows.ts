@@ -3,7 +3,7 @@ import type { Pool } from "../../../src/store/database.ts";
 import { insertRollout } from "./api-rows.ts";
 
 const PARTS = [
-  // of each hundred targets
+  // In each hundred targets, a part covers the positions from its `from` to that of the next part.
   { phase: "pending", from: 0, error: "" },
   { phase: "downloading", from: 40, error: "" },
   { phase: "health_wait", from: 50, error: "" },
@@ -33,7 +33,7 @@ export const PER_HUNDRED = {
 
 /**
  * Rollout demo/1 of `count` targets (a multiple of a hundred) in two waves, one host in ten offline. Hosts are named
- * `us-web-<number>`, and the number stands in the text of their failure.
+ * `us-web-<number>`, and each preflight error contains the host's name.
  */
 export async function insertManyTargets(pool: Pool, count: number): Promise<void> {
   await insertRollout(pool);

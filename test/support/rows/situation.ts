@@ -13,7 +13,7 @@ export type Parts = {
   rollout?: Partial<Situation["rollout"]>;
   host?: Situation["host"];
 };
-/** Those of a rollout in which one host is updated and one has failed. */
+/** The allowed and advised controls of a rollout in which one host is updated and one has failed. */
 function controlsOf({ kind = "change", state = "running", holds = {}, ending = null }: Parts["rollout"] = {}) {
   const waiting =
     state === "waiting_approval" ? { name: "canary", approval: "required" as const, approvals: [] } : null;

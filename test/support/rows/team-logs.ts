@@ -1,4 +1,7 @@
-/** Audit entries and notifications of two teams and of the server. All that is not `demo`'s contains `zebra`. */
+/**
+ * Audit entries and notifications of two teams and of the server. Everything that does not belong to `demo` contains
+ * `zebra`.
+ */
 import { appendAudits, type AuditEntry } from "../../../src/store/auth/audit.ts";
 import { transaction, type Pool } from "../../../src/store/database.ts";
 import { noteNotification } from "../../../src/store/notify/notifications.ts";
@@ -14,7 +17,7 @@ const entry = (action: string, object: string, detail = {}): AuditEntry => ({
   detail,
 });
 
-/** One entry for each way to name a fleet, and two notifications. */
+/** Inserts an audit entry for each way in which an entry can refer to a fleet, and two notifications. */
 export const insertTeamLogs = (pool: Pool, fleet: string, host: string, updater: string): Promise<void> =>
   transaction(pool, async (tx) => {
     const entries = [

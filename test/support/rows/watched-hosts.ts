@@ -6,7 +6,7 @@ import { TEST_KEYS } from "./fleet-rows.ts";
 
 export type WatchedHost = {
   hostName: string;
-  /** Hosts of one version with the same text here form a group. */
+  /** Hosts with the same version and fingerprint form a group. */
   fingerprint: string;
   config: unknown;
   version?: string;
@@ -35,7 +35,7 @@ export async function insertWatchedHost(pool: Pool, host: WatchedHost): Promise<
   return uid;
 }
 
-/** In the form in which the `opamp` extension reports it: with defaults, expanded variables, and null for "off". */
+/** A configuration as the `opamp` extension reports it: with defaults, expanded variables, and null for "off". */
 export const reportedConfig = (address: string, attributes: Record<string, string>, exporter = "otlphttp") => ({
   receivers: { otlp: { protocols: { grpc: { endpoint: `${address}:4317` }, http: null } } },
   processors: {

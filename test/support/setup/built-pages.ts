@@ -1,4 +1,4 @@
-/** The pages that browser tests look at are those of these sources. */
+/** Builds the web UI if necessary, so that browser tests run against the current sources. */
 import { fileURLToPath } from "node:url";
 import { ensureWebBuilt } from "../../../src/embedded/web-build.mjs";
 

@@ -1,6 +1,6 @@
 /**
- * Property tests use a fixed seed, so that runs are repeatable. Other cases: `MYRIARCH_SEED=<number>`, or
- * `MYRIARCH_SEED=random`; a failure prints the seed that it needs.
+ * Property tests use a fixed seed, so that runs are repeatable. To try other cases, set `MYRIARCH_SEED` to a number or
+ * to `random`. A failure prints the seed that reproduces it.
  */
 import fc from "fast-check";
 

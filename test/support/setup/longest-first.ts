@@ -1,4 +1,7 @@
-/** The order of test files: a long one that starts last keeps one worker busy when the others have nothing left to do. */
+/**
+ * Starts the slowest test files first. A slow file that starts last would delay the run while the other workers are
+ * idle.
+ */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** The longest files (`build/test-times` has the figures). The others follow as vitest orders them. */

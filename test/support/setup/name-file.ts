@@ -1,4 +1,4 @@
-/** Puts the test file's path into the environment, so that the runner can say who left a process behind. */
+/** Puts the test file's path into the environment, so that the runner can report which file leaked a process. */
 import { relative } from "node:path";
 import { expect } from "vitest";
 import { FILE_VARIABLE } from "../../../scripts/testing/leftovers.ts";

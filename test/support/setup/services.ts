@@ -1,6 +1,6 @@
 /**
- * Global set-up of the integration tests: real PostgreSQL and Temporal in a folder of this run, ended and removed after.
- * One of each for each worker, since tests restart them and count what they are asked.
+ * Global setup of the integration tests: starts real PostgreSQL and Temporal servers in temporary folders, and removes
+ * them afterward. Each worker gets its own pair, because tests restart the servers and count their requests.
  */
 import { chmod, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -24,7 +24,7 @@ const PREFIX = "myriarch-test-";
 export const TEMPORAL_SETTINGS = [
   ...LEAN_TEMPORAL,
   "history.visibilityProcessorMaxPollRPS=10",
-  // Deleting a history waits for these, 30 s by default.
+  // Deleting a workflow history waits for these intervals, which are 30 s by default.
   'history.transferProcessorUpdateAckInterval="1s"',
   'history.visibilityProcessorUpdateAckInterval="1s"',
 ];
@@ -51,8 +51,8 @@ export async function startOne(): Promise<{ addresses: ServiceAddresses; stop():
   const services = await startServices({
     dataDir,
     log: (line) => console.error(line),
-    env: {}, // never the servers that somebody's DATABASE_URL and TEMPORAL_ADDRESS name
-    // Tests kill processes, not machines: what was written stays in the page cache.
+    env: {}, // ignore the developer's DATABASE_URL and TEMPORAL_ADDRESS
+    // fsync is not needed: tests kill only processes, so written data survives in the page cache.
     postgresSettings: { fsync: "off" },
     temporalSettings: TEMPORAL_SETTINGS,
   });
@@ -66,7 +66,7 @@ export async function startOne(): Promise<{ addresses: ServiceAddresses; stop():
   };
 }
 
-/** Folders of runs that were killed: their servers ended with them, their files stayed. */
+/** Deletes the data folders that killed test runs have left behind. */
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(tmpdir())) {
     const pid = Number(new RegExp(`^${PREFIX}(\\d+)-`).exec(name)?.[1]);

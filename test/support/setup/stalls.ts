@@ -4,7 +4,7 @@
  */
 const longestMs = Number(process.env["MYRIARCH_STALL_MS"] ?? 0);
 const STARTED = Symbol.for("myriarch.stalls");
-// Taken now: a test may install fake timers.
+// Keep the real `setTimeout`, because a test may install fake timers.
 const later = setTimeout;
 
 function stall(): void {

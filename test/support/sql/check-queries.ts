@@ -44,5 +44,5 @@ export async function checkQueries(pool: pg.Pool, checker: Checker, queries: rea
   return [...problems.values()];
 }
 
-/** Settings are sent several at once, but PostgreSQL describes only single statements. */
+/** Splits a batch of `begin` and `set` statements, because PostgreSQL can describe only one statement at a time. */
 const splitSettings = (text: string): string[] => (/^(begin|set)\b/.test(text) ? text.split(";") : [text]);

@@ -3,7 +3,10 @@ import { type Checker, SymbolFlags, type Type, TypeFlags } from "typescript/unst
 
 export type Column = { name: string; type: string };
 
-/** By `pg_type.typname`. src/store/database.ts parses int8, but not its arrays. */
+/**
+ * The PostgreSQL types (`pg_type.typname`) that decode to each JavaScript type. src/store/database.ts parses int8, but
+ * not int8 arrays.
+ */
 const DECODED: Readonly<Record<string, readonly string[]>> = {
   string: ["text", "varchar", "bpchar", "char", "name", "uuid", "numeric", "xid", "xid8", "pg_lsn", "inet"],
   number: ["int2", "int4", "float4", "float8", "oid"],

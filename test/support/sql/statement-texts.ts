@@ -10,7 +10,7 @@ export type Source = {
   callersOf(declaration: ts.Node): readonly ts.CallExpression[];
 };
 
-/** Thrown at an open choice. The evaluation then starts again with each option. */
+/** Thrown when an expression has several possible values. The evaluation then restarts once for each option. */
 class Fork extends Error {
   readonly key: unknown;
   readonly options: readonly unknown[];
@@ -81,7 +81,7 @@ export async function valuesOf(
       if (ts.isForOfStatement(statement))
         return choose(node, [...((await evaluate(statement.expression)) as unknown[])]);
       const value = node.initializer === undefined ? undefined : await evaluate(node.initializer);
-      // Later statements could add to an array or an object.
+      // Accept only primitives, because later statements could modify an array or an object.
       if (typeof value !== "object") return value;
     }
     throw new Error(`${node.getText()} is only known at run time`);

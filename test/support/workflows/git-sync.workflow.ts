@@ -1,4 +1,4 @@
-/** The sync, and in place of the planner a workflow that remembers what woke it. */
+/** The Git sync workflow, and a fake planner workflow that records the cause of each wake signal. */
 import { condition, defineQuery, setHandler } from "@temporalio/workflow";
 import { poke } from "../../../src/temporal/messages.ts";
 

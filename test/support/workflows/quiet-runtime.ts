@@ -2,7 +2,10 @@ import { DefaultLogger, Runtime, type LogLevel } from "@temporalio/worker";
 
 let isInstalled = false;
 
-/** Has Temporal's runtime log errors only, or from the level in `WORKER_LOG`. Call it before the first worker or server. */
+/**
+ * Sets the Temporal runtime's log level to `WORKER_LOG`, or to ERROR by default. Call it before the first worker or
+ * server.
+ */
 export function quietRuntime(): void {
   if (isInstalled) return;
   isInstalled = true;

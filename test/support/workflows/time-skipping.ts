@@ -1,4 +1,7 @@
-/** The time-skipping Temporal server for workflow tests: one global clock, so tests of one environment run in turn. */
+/**
+ * The time-skipping Temporal server for workflow tests. It has one global clock, so tests that share it must run
+ * serially.
+ */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import proto from "@temporalio/proto";
 import { TestWorkflowEnvironment } from "@temporalio/testing";
@@ -9,7 +12,7 @@ import { ensureTemporalTestServer } from "../../../src/embedded/temporal-program
 import { bundleOf, type Bundle } from "./bundles.ts";
 import { quietRuntime } from "./quiet-runtime.ts";
 
-/** Starts a server of its own, with our search attributes; `teardown()` ends it, and so does the end of this process. */
+/** Starts a new server with Myriarch's search attributes. It stops on `teardown()`, or when this process exits. */
 export async function createTimeSkippingEnvironment(): Promise<TestWorkflowEnvironment> {
   quietRuntime();
   const path = await ensureTemporalTestServer((line) => console.error(line));
@@ -25,7 +28,7 @@ export async function createTimeSkippingEnvironment(): Promise<TestWorkflowEnvir
     await allAtRest(environment);
     await sleep(duration);
   };
-  // An attribute that is not registered makes every upsert fail and repeat for ever.
+  // An upsert of an unregistered search attribute would fail and be retried forever.
   await registerSearchAttributes(environment.connection, environment.namespace ?? "default");
   const teardown = environment.teardown.bind(environment);
   environment.teardown = async () => {

@@ -20,7 +20,10 @@ type Crew = {
 
 const withWorkflowWorker = new WeakSet<TestWorkflowEnvironment>();
 
-/** A workflow worker costs a second of CPU to start, so each server has one, with the first bundle, until its teardown. */
+/**
+ * Starting a workflow worker costs a second of CPU, so each server keeps one until teardown. It uses the first caller's
+ * bundle.
+ */
 async function ensureWorkflowWorker({ env, workflowBundle, maxCachedWorkflows = 100 }: Crew): Promise<void> {
   if (withWorkflowWorker.has(env)) return;
   withWorkflowWorker.add(env);

@@ -1,4 +1,4 @@
-/** The server's HTTP side on a database of its own, with one token per role. No port is opened: tests use `inject`. */
+/** The server's HTTP API on its own database, with one token per role. No port is opened: tests use `inject`. */
 import { fileURLToPath } from "node:url";
 import type { FastifyInstance, FastifyPluginAsync } from "fastify";
 import { buildApi, type ApiDeps } from "../../../src/api/app.ts";
@@ -34,7 +34,7 @@ export type TestApi = {
 };
 
 type Options = {
-  /** Aborted: the process has begun to end. */
+  /** Abort this signal to simulate the start of a shutdown. */
   ending?: AbortSignal;
   guarded?: (pool: Pool) => FastifyPluginAsync[];
   ownCredential?: FastifyPluginAsync[];
@@ -42,11 +42,11 @@ type Options = {
   world?: { database: TestDatabase; controls: ApiDeps["controls"] };
   /** PostgreSQL to use when the project's global set-up starts none. */
   serverUrl?: string;
-  /** Receivers of the configuration. */
+  /** The notification settings, with their receivers. */
   notifications?: ApiDeps["settings"]["notifications"];
   /** Default: a repository at `TEST_REPOSITORY`, and no artifact settings. */
   settings?: Pick<ApiDeps["settings"], "gitops" | "artifacts">;
-  /** Default: plain http, a name that no test machine has. */
+  /** Defaults to `TEST_URL`. */
   publicUrl?: string;
   identity?: ApiDeps["identity"];
   /** False skips token creation, for a second API on the same database. */

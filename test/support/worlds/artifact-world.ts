@@ -1,6 +1,6 @@
 /**
- * A world for tests of artifacts: a database and a Temporal namespace of its own, a signed mirror, a worker with its
- * staging, and real depot processes.
+ * The environment of the artifact tests: its own database and Temporal namespace, a signed mirror, a worker with a
+ * staging folder, and real depot processes.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -45,7 +45,7 @@ export type ArtifactWorld = {
   holder: string;
   /** Publishes an archive of random bytes; its SHA-256 is in the mirror's checksum file. */
   publish(version: string, signing?: object, bytes?: number): Promise<ArtifactRef>;
-  /** Runs `artifact-fetch` to its end. */
+  /** Runs the `artifact-fetch` workflow, and waits for its result. */
   fetch(ref: ArtifactRef): Promise<unknown>;
   startFetch(ref: ArtifactRef): Promise<void>;
   startWorker(): Promise<{ stop(): Promise<void> }>;
@@ -59,9 +59,9 @@ export async function createArtifactWorld(
     depots?: number;
     minCopies?: number;
     sourceBaseUrl?: string;
-    /** The engine of rollouts too: every workflow, and their activities. */
+    /** Also runs the rollout engine: all workflows, and the rollout activities. */
     rollouts?: boolean;
-    /** The clock of that engine. */
+    /** The rollout engine's clock. */
     now?: () => Date;
   } = {},
 ): Promise<ArtifactWorld> {

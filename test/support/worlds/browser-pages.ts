@@ -23,7 +23,7 @@ export const noBrowser = !existsSync(BROWSER);
 const JS_FLAGS = process.env["VITEST"] ? ["--js-flags=--no-maglev --no-turbofan --no-flush-bytecode"] : [];
 export const launchBrowser = (): Promise<Browser> =>
   chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu", ...JS_FLAGS] });
-/** Where the screenshots of the acceptance walk go; none are written without it. */
+/** The folder for screenshots. If it is not set, none are saved. */
 const SCREENSHOTS = process.env["MYRIARCH_SCREENSHOTS"];
 
 export type Visit = { context: BrowserContext; page: Page; complaints: string[] };
@@ -34,15 +34,15 @@ export type PagesWorld = {
   base: () => string;
   /** A new browser context, by default signed in as `ana`, an admin. `borrowTab` is much cheaper. */
   visit: (look?: Look & { signedIn?: boolean }) => Promise<Visit>;
-  /** The server ends as with SIGTERM, and starts again at the same address. */
+  /** Shuts the server down gracefully. `startServer` restarts it at the same address. */
   stopServer: () => Promise<void>;
   startServer: () => Promise<void>;
   close: () => Promise<void>;
 };
 
 /**
- * Starts everything, with one rollout that waits for an approval. `more`: routes that the pages of a test need besides.
- * `serverUrl`: the PostgreSQL server, for callers outside a test run.
+ * Starts the API and the browser, with one rollout that waits for an approval. `more` returns additional routes that a
+ * test needs. `serverUrl` is the PostgreSQL server, for callers outside a test run.
  */
 export async function createPagesWorld(
   more: (pool: Pool) => FastifyPluginAsync[] = () => [],
@@ -122,7 +122,7 @@ async function openVisit(
     timezoneId: "Europe/Berlin",
     ...(isPhone(width) && { hasTouch: true, isMobile: true }),
   });
-  context.setDefaultTimeout(90_000); // only ends a hang, like `eventually`
+  context.setDefaultTimeout(90_000); // generous, because it only detects hangs
   await context.addCookies(cookies);
   const page = await context.newPage();
   const complaints: string[] = [];
@@ -133,7 +133,9 @@ async function openVisit(
   return { context, page, complaints };
 }
 
-/** Writes a screenshot where `MYRIARCH_SCREENSHOTS` names a folder. `whole`: the page to its end, not only what fits. */
+/**
+ * Saves a screenshot if `MYRIARCH_SCREENSHOTS` names a folder. `whole` captures the full page instead of the viewport.
+ */
 export async function shot(page: Page, name: string, whole = false): Promise<void> {
   if (SCREENSHOTS === undefined) return;
   await mkdir(SCREENSHOTS, { recursive: true });
@@ -143,10 +145,11 @@ export async function shot(page: Page, name: string, whole = false): Promise<voi
 /** Defines `loadAxe()` in a page. */
 export const AXE_LOADER = `window.loadAxe = () => {${readFileSync(new URL("../../../node_modules/axe-core/axe.min.js", import.meta.url), "utf8")}\n}; undefined`;
 
-/** What axe finds that is serious or critical, one line each. By default it applies every rule. */
+/** Returns axe's serious and critical violations, one line each. Without `rules`, all rules are checked. */
 export async function seriousFindings(page: Page, rules?: string[]): Promise<string[]> {
   if (await page.evaluate("!window.loadAxe")) await page.evaluate(AXE_LOADER);
-  // The builder evaluates its source twice per run. The default mode also opens a second page, for frames that we do not have.
+  // Pass a small loader, because AxeBuilder evaluates `axeSource` twice per run. Legacy mode avoids a second page,
+  // which only frames need.
   const axe = new AxeBuilder({ page, axeSource: "void (window.axe ?? loadAxe())" })
     .setLegacyMode()
     .options({ resultTypes: ["violations"], reporter: "no-passes" });

@@ -1,6 +1,6 @@
 /**
  * A rollout world with the API and myrctl, whose commits go through the sync's own activities. The sync reads them from
- * memory, because Git would take twenty processes for each. Previews read a real repository.
+ * memory, because Git would start twenty processes per commit. Previews read a real repository.
  */
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -29,16 +29,16 @@ type Options = { policy?: object; name?: string };
 export type ChoiceWorld = {
   world: World;
   api: TestApi;
-  /** Commits and applies: the fleet of this test with this version, `{range, default}` or the like. `name` renames it. */
+  /** Commits and applies the test's fleet with `version` as its `spec.version`. `options.name` renames the fleet. */
   commit(version: object, options?: Options): Promise<string>;
   /** Pushes the same files to the repository that previews read, and applies nothing. */
   push(version: object): Promise<string>;
-  /** `myrctl` as the owner of the operator's token. */
+  /** Runs `myrctl` with the operator's token. */
   myrctl(...argv: string[]): Promise<Said>;
   close(): Promise<void>;
 };
 
-/** As a worker of Temporal runs it. */
+/** Runs an activity in a mock Temporal activity context. */
 const run = <A extends unknown[], R>(activity: (...args: A) => Promise<R>, ...args: A): Promise<R> =>
   new MockActivityEnvironment().run(activity, ...args);
 

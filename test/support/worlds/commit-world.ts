@@ -24,10 +24,10 @@ import { createGitRepository, object } from "./git-repository.ts";
 import { createRolloutWorld, QUICK_POLICY } from "./rollout-world.ts";
 
 export type CommitWorld = Awaited<ReturnType<typeof createCommitWorld>>;
-/** By the fleet's letter. */
+/** The fleets of a test, keyed by the letter that ends each fleet's name. */
 type Specs = Record<string, { policy?: object }>;
 
-/** Stops after one of the two hosts. */
+/** A policy that waits for an approval after the first of the two hosts. */
 export const GATED = {
   waves: [
     { name: "canary", upTo: 1 },
@@ -83,7 +83,7 @@ export async function createCommitWorld() {
   const flags = ["--server", server, "--token-file", tokenFile];
   const fleet = (letter: string): string => `${world.fleet}-${letter}`;
 
-  /** One poll. */
+  /** Triggers a Git sync, and waits until it has applied or rejected HEAD. */
   async function sync(): Promise<void> {
     const head = await repository.git("rev-parse", "HEAD");
     const options = {
@@ -130,7 +130,7 @@ export async function createCommitWorld() {
     until,
     api: () => api,
     myrctl: (...argv: string[]) => myrctl([...flags, ...argv]),
-    /** Returns the first commit of these fleets, which all their hosts run. */
+    /** Creates these fleets, waits until all their hosts run the first commit, and returns that commit. */
     async begin(specs: Specs): Promise<string> {
       await world.begin();
       await repository.git("rm", "-rq", "--ignore-unmatch", ".");

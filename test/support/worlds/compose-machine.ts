@@ -1,4 +1,7 @@
-/** The machine of somebody who follows docs/install.md: a clone, a home folder, a `docker`, and the world outside. */
+/**
+ * Simulates the machine of a user who follows docs/install.md: a clone, a home folder, a fake `docker`, and external
+ * services.
+ */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { chmod, cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -18,7 +21,7 @@ import { startOne } from "../setup/services.ts";
 
 declare module "vitest" {
   interface ProvidedContext {
-    /** Only under `npm run test:compose`. */
+    /** The folder from `buildTemporalImages`. Set only by `npm run test:compose`. */
     temporalImages?: string;
   }
 }
@@ -26,21 +29,21 @@ declare module "vitest" {
 export type ComposeMachine = {
   engine: ComposeEngine;
   home: string;
-  /** `host:port` of the proxy: what fleet.example.com is here. */
+  /** The proxy's `host:port`, which replaces fleet.example.com. */
   address: string;
-  /** Starts commands of a page in the clone. */
+  /** Starts shell commands from a documentation page, in the clone. */
   start(name: string, script: string): Promise<Child>;
   stop(): Promise<void>;
 };
 
-/** `docker` asks the engine in the test's process. */
+/** Shell functions for the scripts. `docker` forwards its arguments to the `ComposeEngine` in the test process. */
 const FUNCTIONS = `
 docker() { curl -sS --fail-with-body --data-raw "$*" "$ENGINE"; }
 npx() { node "$CLONE/src/bin/$1.ts" "\${@:2}"; }
 myrctl() { npx myrctl "$@"; }
 `;
 
-/** Nothing of Myriarch runs yet; PostgreSQL and Temporal do. */
+/** Prepares the machine. Starts PostgreSQL and Temporal, but no Myriarch service. */
 export async function openComposeMachine(): Promise<ComposeMachine> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-compose-"));
   await chmod(folder, 0o711); // under root, nginx workers use another account
@@ -83,7 +86,10 @@ export async function openComposeMachine(): Promise<ComposeMachine> {
   };
 }
 
-/** An empty repository and signed releases, by the addresses that they stand for. */
+/**
+ * Creates an empty repository and signed releases. Returns their local URLs, keyed by the external URLs that they
+ * replace.
+ */
 async function makeOutside(folder: string): Promise<Record<string, string>> {
   const [repository, mirror] = [join(folder, "collectors.git"), join(folder, "mirror")];
   execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", repository]);

@@ -11,11 +11,11 @@ import { bytesOf, configOf, digest, fence, served, stream, THEIRS, unlocked } fr
 import { createForgetfulDisks, type ForgetfulDisks } from "../fakes/forgetful-disks.ts";
 
 export type ScheduleOptions = {
-  /** A store that checks and unlinks in two steps: what the schedules must notice. */
+  /** Removes the locking between a check and a deletion. The schedules must detect the resulting race. */
   unlocked?: boolean;
   /** Turns off disk and process faults, to explore more races between controllers, writers and the reconciler. */
   calm?: boolean;
-  /** Default 40. */
+  /** The number of steps per schedule. Defaults to 40. */
   steps?: number;
 };
 export type Broken = { seed: number; broken: string[] };
@@ -44,7 +44,7 @@ type Snapshot = {
   released: string[];
   staged: Map<string, number>;
 };
-/** A worker with a staging folder of its own: digest → number of the upload that it is from. */
+/** A worker with its own staging folder. `staged` maps each digest to the number of the upload that staged it. */
 type Controller = { staged: Map<string, number>; old: Snapshot | undefined };
 
 const untilAborted = (_ms: number, signal: AbortSignal): Promise<void> =>
@@ -70,9 +70,9 @@ class World {
   };
   /** Each configuration that was sent, whether answered or not. */
   readonly sent: { generation: number; wants: ReadonlySet<string> }[] = [];
-  /** Listed digests that every configuration sent since then includes. */
+  /** Digests that the depot must keep: it has listed them, and every later configuration includes them. */
   readonly kept = new Set<string>();
-  /** Copies that rot: `disk/digest`. */
+  /** The copies that the test has corrupted, as `disk/digest`. */
   readonly rotten = new Set<string>();
   acknowledged = 0;
   uploads = 0;
@@ -202,7 +202,7 @@ async function oneStep(world: World, isCalm: boolean): Promise<void> {
   else await restart(world);
 }
 
-/** The database changes: an upload, a deletion, a pin, and the generation with it. */
+/** Uploads, pins or deletes an artifact in the database, and increments the generation. */
 function changeSet(world: World): void {
   const { choose, database, controllers } = world;
   const sha256 = DIGESTS[choose(DIGESTS.length)] ?? "";
@@ -214,7 +214,7 @@ function changeSet(world: World): void {
   } else if (choose(3) === 0) database.held.add(sha256);
   else {
     database.held.delete(sha256);
-    database.released.add(sha256); // also when it was not held any more: the node may not have heard of that
+    database.released.add(sha256); // even if it is no longer pinned, as the depot may not know that
     database.wanted.delete(sha256);
   }
 }
@@ -264,8 +264,8 @@ async function list(world: World) {
 }
 
 /**
- * A listing checks only names and sizes, so it can include a corrupt copy whose intact twin was deleted while
- * undesired. Other depots cover that case in production. Such a listing adds no guarantee, but earlier ones remain.
+ * A listing checks only names and sizes, so it can include a corrupt copy whose intact twin was deleted while it was
+ * not needed. Other depots cover that case in production. Such a listing adds no guarantee, but earlier ones remain.
  */
 const hasOnlyRotted = (world: World, sha256: string): boolean =>
   world.numbers().some((disk) => world.rotten.has(`${disk}/${sha256}`)) &&
@@ -385,7 +385,7 @@ function ledgerOn(world: World, disk: number): { generation: number } | undefine
   }
 }
 
-/** The process dies, alone or with the machine, and comes back. */
+/** Kills the depot process or cuts its power, and then restarts it. */
 async function restart(world: World): Promise<void> {
   world.life++;
   if (world.choose(2) === 0) world.disks.kill();

@@ -1,4 +1,7 @@
-/** Depot nodes in a temporary folder, with a file system whose operations can be made to fail, stall or lie. */
+/**
+ * Depot nodes in a temporary folder, with a file system whose operations can be made to fail, stall or write wrong
+ * data.
+ */
 import { createHash } from "node:crypto";
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -55,7 +58,10 @@ export function faultyFs(fault: Fault): DepotFs {
 
 export const osError = (code: string): Error => Object.assign(new Error(`${code}: injected`), { code });
 
-/** A store that checks and then deletes, in two steps: configurations wait for each other only. */
+/**
+ * Deliberately broken locking, in which a check and a deletion are not atomic. Only configuration updates exclude each
+ * other.
+ */
 export function unlocked(): NonNullable<Parameters<typeof createDepotNode>[0]["locking"]> {
   const configLock = createReadWriteLock();
   return {
@@ -67,7 +73,10 @@ export function unlocked(): NonNullable<Parameters<typeof createDepotNode>[0]["l
 export type TestNode = {
   node: DepotNode;
   folders: string[];
-  /** What other nodes serve: by origin, by digest. A function may cut or change the stream. */
+  /**
+   * The content that other depots serve, keyed by origin and then digest. A function may interrupt or corrupt its
+   * stream.
+   */
   peers: Map<string, Map<string, (offset: number) => Readable>>;
   reads: { origin: string; sha256: string; offset: number }[];
   /** The monotonic clock and the wall clock. */
@@ -75,9 +84,9 @@ export type TestNode = {
   /** The bytes that scrubs have read. */
   paced: { bytes: number };
   logs: string[];
-  /** A new process on the same disks. The old one is left as a kill would leave it. */
+  /** Replaces the node with a new one on the same disks, which stay as a kill would leave them. */
   restart(fault?: Fault): Promise<DepotNode>;
-  /** Names on the disks, as they are: `0/artifacts/<sha>`. */
+  /** Lists the files on all disks, such as `0/artifacts/<sha>`. */
   walk(): Promise<string[]>;
   remove(): Promise<void>;
 };
@@ -90,9 +99,9 @@ export async function createTestNode(
     diskTimeoutMs?: number;
     unlocked?: boolean;
     floor?: Floor;
-    /** Disks in memory instead of folders; `fault` is not asked then. */
+    /** Uses in-memory disks instead of folders. `fault` is then ignored. */
     memory?: ForgetfulDisks;
-    /** Other nodes instead of `peers`. */
+    /** Overrides how the node reads from other depots. `peers` is then ignored. */
     readFrom?: (origin: string) => ReadSource;
   } = {},
 ): Promise<TestNode> {
@@ -186,7 +195,7 @@ export async function wrongNames(folders: readonly string[]): Promise<string[]> 
   return wrong;
 }
 
-/** A configuration with these contents wanted. */
+/** A depot configuration whose desired artifacts have these contents. */
 export const configOf = (generation: number, contents: readonly Uint8Array[], epoch = OURS) => {
   const sizes = new Map(contents.map((bytes) => [digest(bytes), bytes.length]));
   const artifacts = [...sizes.keys()].sort();
@@ -195,7 +204,7 @@ export const configOf = (generation: number, contents: readonly Uint8Array[], ep
 export const fence = (generation: number, epoch = OURS): Fence => ({ epoch, generation });
 export const stream = (bytes: Uint8Array): Readable => Readable.from([Buffer.from(bytes)], { objectMode: false });
 
-/** What a source sends: from the offset on, cut after `cutAfter` bytes of the whole. */
+/** Returns a function that streams `bytes` from an offset. The stream fails at the absolute position `cutAfter`. */
 export function served(bytes: Uint8Array, cutAfter = Infinity): (offset: number) => Readable {
   return (offset) => {
     const body = new Readable({

@@ -59,7 +59,7 @@ const FILES = {
 export type GitPages = {
   repository: GitRepository;
   preview: (pool: Pool) => ReturnType<typeof gitopsPreviewRoutes>;
-  /** Pushes and syncs the two that are valid, then the broken one. */
+  /** Pushes and syncs two valid commits, and then an invalid one. */
   fill: (pool: Pool) => Promise<{ applied: string; rejected: string }>;
   fix: (pool: Pool) => Promise<string>;
 };

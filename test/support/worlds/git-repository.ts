@@ -1,4 +1,7 @@
-/** A real Git remote for tests: a bare repository on disk and a clone to commit from, without the account's own settings. */
+/**
+ * A real Git remote for tests: a bare repository on disk and a clone to commit from, isolated from the user's Git
+ * configuration.
+ */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,7 +12,7 @@ const run = promisify(execFile);
 
 export type GitRepository = {
   folder: string;
-  /** What a server is configured with. */
+  /** The URL for a server's `gitops.url`. */
   url: string;
   bare: string;
   work: string;
@@ -21,7 +24,10 @@ export type GitRepository = {
 };
 
 const IDENTITY = ["-c", "user.name=Kim Tester", "-c", "user.email=kim@example.com", "-c", "commit.gpgsign=false"];
-/** Each is one script, because starting a process from a large test process costs more than these commands. */
+/**
+ * `CREATE` and `PUSH` are shell scripts, because starting a process from a large test process costs more than these
+ * commands.
+ */
 const CREATE = `git init -q --bare -b "$1" "$2"
 git -C "$2" config receive.autogc false
 git init -q -b "$1" "$3"
@@ -56,7 +62,7 @@ export async function createGitRepository(branch = "main"): Promise<GitRepositor
       await write(files);
       return output(work, "sh", ["-ec", PUSH, "sh", branch, message]);
     },
-    // retries: a worker may still be fetching into the folder
+    // Retry, because a worker may still be fetching into the folder.
     remove: () => rm(folder, { recursive: true, force: true, maxRetries: 10 }),
   };
 }
@@ -64,6 +70,6 @@ export async function createGitRepository(branch = "main"): Promise<GitRepositor
 /** The text of an object; `spec` is YAML in one line. */
 export const object = (kind: string, name: string, spec: string): string =>
   `apiVersion: myriarch.dev/v1alpha1\nkind: ${kind}\nmetadata: {name: ${name}}\nspec: ${spec}\n`;
-/** The least that a collector runs, for the `config` of a Blueprint. */
+/** A minimal collector configuration, for the `config` of a Blueprint. */
 export const CONFIG =
   "{receivers: {otlp: {}}, exporters: {debug: {}}, service: {pipelines: {metrics: {receivers: [otlp], exporters: [debug]}}}}";

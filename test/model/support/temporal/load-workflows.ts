@@ -28,7 +28,7 @@ async function load(file: string, name: string): Promise<Record<string, Callable
   return { [name]: workflow };
 }
 
-/** By workflow type. */
+/** The workflow functions, keyed by workflow type. */
 export const WORKFLOWS: Record<string, Callable> = {
   ...(await load("rollout.ts", "rollout")),
   ...(await load("wave.ts", "wave")),

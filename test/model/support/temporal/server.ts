@@ -43,7 +43,7 @@ const MAX_SLICES_PER_TURN = 1_000;
 const EVENTS_PER_ACTIVITY = 6;
 const NEVER_CANCELLED = new AbortController().signal;
 
-/** Payloads are JSON. */
+/** Copies a value through JSON, as Temporal does with payloads. */
 const sent = <T>(value: T): T => (value === undefined ? value : (JSON.parse(JSON.stringify(value)) as T));
 
 export const activityContextOf = (workflowId: string, sleep: () => Promise<void>): Context =>
@@ -58,7 +58,7 @@ export class Server {
   readonly clock: Clock;
   readonly activities: Record<string, Callable> = {};
   readonly #workflows: Record<string, Callable>;
-  /** In the order of their start. */
+  /** The running workflows by ID, oldest first. */
   readonly #runs = new Map<string, Run>();
   readonly #errors: unknown[] = [];
   #haveWorkflowsMoved = false;
@@ -121,7 +121,7 @@ export class Server {
         .run(activityContextOf(run.id, sleep), () => activity(...(sent(args) as never[])))
         .then(finish, (error: unknown) => {
           if (name !== "failure") return slice.reject(error);
-          // That activity exists to fail.
+          // The `failure` activity throws by design.
           finish(undefined);
         });
     run.ready.push(sliceOf(begin));

@@ -13,7 +13,7 @@ function run(): Run {
   return found;
 }
 
-/** The sandbox has the workflow's time in `Date`. */
+/** Replaces `Date` in workflow code, so that `Date.now()` returns the virtual time, as in Temporal's sandbox. */
 export class WorkflowDate extends Date {
   static override now(): number {
     return run().server.clock.ms();
@@ -66,7 +66,7 @@ export function workflowInfo(): unknown {
 
 /** Every run is new, so it takes the newest branch. */
 export const patched = (): boolean => true;
-/** The server refuses a handler that waits. */
+/** Always true, because the model's server rejects asynchronous handlers. */
 export const allHandlersFinished = (): boolean => true;
 export const setDefaultSignalHandler = (): void => undefined;
 export const setCurrentDetails = (): void => undefined;

@@ -81,7 +81,10 @@ export const ARCHIVE_OUT = { "otlp_http/archive": httpOut(PORTS.archive) };
 export const gateway = (signal: string, traffic: Base["traffic"], ...sources: Source[]): Base =>
   variant(plain(signal, traffic, ...sources), { ...DETAILED, "receivers.otlp": otlpAt("0.0.0.0") });
 
-/** The same configuration with other traffic, for `idleCanary` and `controls`. Controls are shared by object, so keep it. */
+/**
+ * The same configuration with other traffic, for `idleCanary` and `controls`. Reuse the returned object, because
+ * scenarios share comparison hosts by object identity.
+ */
 export const withSources = (base: Base, ...sources: Source[]): Base => ({ ...base, sources });
 /** No senders. The host still has host metrics if its configuration scrapes them. */
 export const idle = (base: Base): Base => withSources(base);

@@ -41,7 +41,7 @@ function routeComments(pull: MockPull, dialect: Dialect): MockPull {
     if (!pull.mayWrite) return dialect.forbidden;
     return Array.from(String(body)).length > dialect.maxLength ? dialect.tooLong : store(String(body));
   };
-  // A token with write access can change other people's comments too.
+  // A token with write access can change other users' comments too.
   const change = (request: HostRequest, id: string, edit: (comment: Comment, text: string) => Reply): Reply => {
     const comment = comments.find((it) => it.id === Number(id));
     return comment === undefined ? refusal(404, "Not Found") : write(request, (text) => edit(comment, text));

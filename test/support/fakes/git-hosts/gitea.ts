@@ -15,7 +15,7 @@ export async function startGitea(options: HostOptions = {}): Promise<MockGitHost
   );
   host.route("POST", /^\/repos\/([^/]+\/[^/]+)\/statuses\/(\w+)$/, (request, repository, commit) => {
     if (repository !== host.repository) return NOT_FOUND;
-    // Gitea reports a missing commit as its own fault, and tells only admins the cause.
+    // Gitea reports a missing commit as a server error, and shows the cause only to admins.
     if (host.missingCommits.has(commit)) return refusal(500, "");
     const status = statusOf(request, commit);
     return { status: 201, body: { id: host.statuses.push(status), status: status.state } };

@@ -7,11 +7,11 @@ import { runBackend } from "../git-servers.ts";
 
 export type HostRequest = {
   method: string;
-  /** Below the API's address, still percent-encoded. */
+  /** Relative to the API's base URL, and still percent-encoded. */
   path: string;
   query: URLSearchParams;
   headers: IncomingHttpHeaders;
-  /** From JSON or a form. */
+  /** The parsed JSON or form body. */
   body: Record<string, unknown>;
 };
 export type Reply = { status: number; body?: unknown; headers?: Record<string, string> };
@@ -32,7 +32,7 @@ type Dialect = {
   prefix: string;
   token: string;
   notFound: Reply;
-  /** Authentication and limits, before any route. */
+  /** Checks authentication and rate limits before routing. Returns a reply to reject the request. */
   admit: (request: HostRequest) => Reply | undefined;
   mayFetch?: (password: string) => boolean;
 };
