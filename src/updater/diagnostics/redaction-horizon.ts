@@ -19,7 +19,7 @@ export function redactionHorizon(
 ): RedactionHorizon {
   let state: z.output<typeof stored> | undefined;
   return async (values, nowMs) => {
-    // A file that cannot be read counts as damaged, which withholds all earlier lines.
+    // A file that cannot be read counts as damaged, so no log line from before now is shared.
     const text = await files.read(path).catch(() => "");
     state ??= stored.safeParse(parseObject(text ?? "")).data ?? {
       salt: randomUUID(),

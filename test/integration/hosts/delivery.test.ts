@@ -84,7 +84,7 @@ it("notifies once of a loss that began with a rollout, across a crash, and once 
   expect((await notes("lost")).map(({ kind }) => kind)).toEqual(["delivery_stopped", "delivery_resumed"]);
 });
 
-it("myrctl names the loss and its rollback, and warns an approver", async (test) => {
+it("myrctl reports stopped delivery with the rollback command, and warns of it at an approval", async (test) => {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-delivery-"));
   test.onTestFinished(() => rm(folder, { recursive: true, force: true }));
   await writeFile(join(folder, "token"), api.tokens.operator, { mode: 0o600 });
