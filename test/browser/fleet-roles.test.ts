@@ -5,7 +5,13 @@ import { eventually } from "../support/eventually.ts";
 import { createToken } from "../support/fleet-tokens.ts";
 import { HOSTS } from "../support/rows/api-rows.ts";
 import { insertFleetPages } from "../support/rows/fleet-rows.ts";
-import { insertOtherFleet, insertSharedFailures, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
+import {
+  insertOtherFleet,
+  insertSharedFailures,
+  insertViolation,
+  OTHER,
+  OTHER_MARK,
+} from "../support/rows/other-fleet.ts";
 import { insertSharedLogs, insertTeamLogs } from "../support/rows/team-logs.ts";
 import { walkPage } from "../support/page-walk.ts";
 import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
@@ -27,6 +33,7 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       await insert(world.api.database.pool);
     await insertTeamLogs(world.api.database.pool, "demo", HOSTS.edge, HOSTS.edgeUpdater);
     await insertSharedLogs(world.api.database.pool);
+    await insertViolation(world.api.database.pool, "demo", 1);
   });
   afterAll(() => world?.close());
 
@@ -37,6 +44,8 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
     for (const [path, text] of [
       ["/", "Applied commit"],
       ["/fleets/demo", "Hosts by commit"],
+      ["/fleets/demo", "Changes in Git are withheld"],
+      ["/git", "host_of_other_team"],
       ["/rollouts/demo/1", "core-1"],
       [`/agents/${HOSTS.edge}`, "Load recent lines"],
       ["/notifications", "demo has no healthy host"],
@@ -44,7 +53,7 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       ["/depots", "No access"],
     ] as const) {
       await page.goto(world.base() + path);
-      await page.getByRole("main").getByText(text).first().waitFor();
+      await page.getByRole("main").getByText(text).filter({ visible: true }).first().waitFor();
       expect(await page.content()).not.toMatch(OTHER_MARK);
       if (path === "/") await shot(page, "fleet-role-overview");
     }
