@@ -25,12 +25,13 @@ export function releaseFetcher<T>(
 ): (release: Release) => Promise<T> {
   const opened = new Map<string, Promise<T>>();
   const fetchOne = async (release: Release): Promise<T> => {
-    const advice = "Set service.version in its sample agents, or pass --collector PATH.";
-    if (release.version === "") throw new CannotRun(`fleet ${release.fleet} has no collector version. ${advice}`);
     const { fetchCollector } = await import("./fetch-collector.ts");
     return open(await fetchCollector(release, options, context, signal));
   };
-  return (release) => {
+  return async (release) => {
+    // Checked before the cache, which fleets without a version would share.
+    const advice = "Set service.version in its sample agents, or pass --collector PATH.";
+    if (release.version === "") throw new CannotRun(`fleet ${release.fleet} has no collector version. ${advice}`);
     const key = `${release.distribution} ${release.version}`;
     const found = opened.get(key) ?? fetchOne(release);
     opened.set(key, found);

@@ -59,7 +59,7 @@ function planRollback(
     return {
       action: "rollback",
       rollout,
-      message: "also undoes other commits in this rollout, and any later rollouts of the fleet",
+      message: "rolls back the whole rollout, with any other commits in it and any later rollouts of the fleet",
     };
   const named = rollout ?? carriers.at(-1);
   const message = (named && refusals.get(named)) ?? "no rollout brought the change; revert it in Git";
