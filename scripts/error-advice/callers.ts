@@ -119,7 +119,8 @@ export const SERVER = {
   },
   database_unsupported: {
     cause: "PostgreSQL is older than 14, or a pooler shares its sessions between clients.",
-    advice: "Upgrade PostgreSQL, or connect directly or in session mode: see [PostgreSQL](../operate/server.md#postgresql).",
+    advice:
+      "Upgrade PostgreSQL, or connect directly or in session mode: see [PostgreSQL](../operate/server.md#postgresql).",
   },
   schema_too_new: {
     cause: "A release two or more ahead has migrated this database.",

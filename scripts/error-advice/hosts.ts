@@ -67,7 +67,8 @@ export const ROLLOUTS = {
   version_revoked: { cause: "An admin revoked this release.", advice: "Choose another version." },
   updater_missing: {
     cause: "No updater has reported for this collector.",
-    advice: "[Install the updater](../operate/collector-status.md#how-an-update-runs) with the collector's enrollment token.",
+    advice:
+      "[Install the updater](../operate/collector-status.md#how-an-update-runs) with the collector's enrollment token.",
   },
   updater_mismatch: {
     cause: "Updater and collector differ in credential or host name.",
