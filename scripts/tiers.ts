@@ -109,8 +109,11 @@ export const SLOW_FILES = {
     "gates",
     "reports",
     "tutorial",
+    "version-with-config",
   ].map((name) => `test/host/${name}.test.ts`),
-  interop: ["forecast-gate", "real-faults", "real-pod", "watch-readme"].map((name) => `test/interop/${name}.test.ts`),
+  interop: ["catch-up", "forecast-gate", "real-faults", "real-fleet", "real-pod", "watch-readme"].map(
+    (name) => `test/interop/${name}.test.ts`,
+  ),
   browser: ["test/browser/frame.test.ts"],
   e2e: ["compose", "depot-faults", "npm-package", "release-files", "standalone"].map(
     (name) => `test/e2e/${name}.test.ts`,
