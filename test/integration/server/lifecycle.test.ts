@@ -210,10 +210,10 @@ test("the runbooks for stolen API and enrollment tokens revoke their access", as
   const thief = { ...it.env, MYRIARCH_TOKEN_FILE: join(it.root, "stolen") };
   await writeFile(thief.MYRIARCH_TOKEN_FILE, token, { mode: 0o600 });
   expect((await myrctl(["fleets", "list"], thief)).code).toBe(0);
-  await follow(await runbook("secrets", "A stolen API token"), { ID: id, OWNER: "admin" });
+  await follow(await runbook("security", "A stolen secret"), { ID: id, NAME: "stolen" });
   expect((await myrctl(["fleets", "list"], thief)).err).toContain("unauthenticated");
 
   const [ID = "", NAME = ""] = (await column("select id, name from enrollment_tokens")).map(String);
-  await follow(await runbook("secrets", "Enrollment tokens"), { ID, NAME });
+  await follow(await runbook("security", "Enrollment tokens"), { ID, NAME });
   await poll(() => column("select uid from agents where connected")).toEqual([]);
 });
