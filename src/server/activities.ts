@@ -30,7 +30,7 @@ import { queryProviderOf } from "./analysis.ts";
 import { remoteOf, statusClientOf } from "./git-remote.ts";
 import type { Shared } from "./load.ts";
 import { pacedOpen } from "./paced-staging.ts";
-import { ownBuildsOf } from "../domain/gitops/checks/check-upstream.ts";
+import { validationOptionsOf } from "./validation-options.ts";
 import { followDepotTokens, secretOf } from "./secrets.ts";
 
 const now = (): Date => new Date();
@@ -48,7 +48,8 @@ export async function createActivities(
 ): Promise<WorkerActivities> {
   const { pool, listener, client } = shared;
   const { analysis, artifacts, gitops, depots } = settings;
-  const [{ minCopies }, { secrets }, { publicUrl }] = [artifacts, settings.executors, settings.server];
+  const { minCopies } = artifacts;
+  const { publicUrl } = settings.server;
   const staging = createStaging({
     folder: artifacts.stagingDir,
     holder: hostname(),
@@ -60,8 +61,7 @@ export async function createActivities(
   const nodes = createDepotClients(await followDepotTokens(depots, log));
   const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
   const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
-  const providers = analysis.providers.map(({ name }) => name);
-  const executing = executors(secrets, { pool, listener, log });
+  const executing = executors(settings.executors.secrets, { pool, listener, log });
   const checks = { executors: executing.executorCheck, queryProvider: queryProviderOf(analysis.providers) };
   const engine = { minCopies, publicUrl, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
   const sender = createSender({ publicUrl, secretOf, now });
@@ -73,8 +73,7 @@ export async function createActivities(
         limits: limitsOf(gitops),
         pollIntervalMs: gitops.pollIntervalMs,
         ownership: settings.ownership,
-        validate: (files, at, signal) =>
-          judge.validate(files, at, { secrets, providers, ownBuilds: ownBuildsOf(artifacts), signal }),
+        validate: (files, at, signal) => judge.validate(files, at, { ...validationOptionsOf(settings), signal }),
         now,
         log,
       }),

@@ -15,7 +15,7 @@ import { isInFolder, type Ownership } from "../domain/teams/ownership.ts";
 import { issueAccess } from "../domain/teams/issue-visibility.ts";
 import type { Pool } from "../store/database.ts";
 import { readCommit, readGitopsState, readIssues, readSnapshot } from "../store/gitops/gitops.ts";
-import { ownBuildsOf } from "../domain/gitops/checks/check-upstream.ts";
+import { validationOptionsOf } from "./validation-options.ts";
 import type { GitCredentials } from "../git/settings.ts";
 import { credentialsOf } from "./git-remote.ts";
 
@@ -26,9 +26,7 @@ const MAX_APPLIED_ISSUES = 20_000;
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
 
 export function createPreview(settings: PreviewSettings, pool: Pool, now: () => Date): PreviewDeps {
-  const { gitops, executors, artifacts, ownership } = settings;
-  const ownBuilds = artifacts === undefined ? [] : ownBuildsOf(artifacts);
-  const providers = settings.analysis?.providers.map(({ name }) => name) ?? [];
+  const { gitops, ownership } = settings;
   const credentials = credentialsOf(gitops.credentials);
   const limits: Limits = {
     maxFiles: gitops.maxFiles,
@@ -42,7 +40,7 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     commit: string | null,
     visible: FleetLimit,
   ): Promise<ValidatedRevision> => {
-    const verdict = await judge.validate(files, limits, { secrets: executors.secrets, providers, ownBuilds });
+    const verdict = await judge.validate(files, limits, validationOptionsOf(settings));
     const base = (await readGitopsState(pool)).appliedCommit;
     const admitted = await applyTeams(pool, ownership, { verdict, files, limits, base, visible });
     // The applied commit skips `keepStored`, so that its plan shows how the current rules would treat the next commit.

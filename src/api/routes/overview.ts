@@ -17,7 +17,7 @@ import { listDepots, type DepotRow } from "../../store/depot/depots.ts";
 import { countStalls } from "../../store/fleet/fleet-gaps.ts";
 import { readLosses } from "../../store/fleet/host-losses.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
-import { concerns, showWithheld } from "../../domain/teams/issue-visibility.ts";
+import { visibleWithheld } from "../../domain/teams/issue-visibility.ts";
 import { readAppliedWithheld } from "../../store/gitops/withheld.ts";
 import { readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { readNoticeFacts, readNotices } from "../../store/notify/notices.ts";
@@ -122,7 +122,7 @@ async function readFacts(pool: Pool, git: GitSummary, visible: FleetLimit): Prom
     held: rows.flatMap(({ name, held }) =>
       held === null || !isWithin(visible, name) ? [] : [{ ...held, fleet: name, at: new Date(held.at) }],
     ),
-    withheld: (await readAppliedWithheld(pool)).flatMap((it) => (concerns(visible, it) ? showWithheld(it) : [])),
+    withheld: visibleWithheld(visible, await readAppliedWithheld(pool)),
     broken: broken.filter(({ fleet }) => isWithin(visible, fleet)),
     depots: depots.map(depotFacts),
     artifacts,

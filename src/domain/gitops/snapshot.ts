@@ -43,6 +43,10 @@ export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({})
 /** Names that need no object in the repository. */
 export const BUILT_IN = { policy: "default", executor: "updater" } as const;
 
+/** Whether fleets use the object of this kind and name without naming it. */
+export const isDefault = ({ kind, name }: { kind: Kind; name: string }): boolean =>
+  (kind === "RolloutPolicy" && name === BUILT_IN.policy) || (kind === "Executor" && name === BUILT_IN.executor);
+
 /** The policy of a fleet; a repository may define `default` itself. */
 export function policyOf(snapshot: Objects, fleet: Fleet): { name: string; spec: RolloutPolicy["spec"] } {
   const name = fleet.spec.rolloutPolicy ?? BUILT_IN.policy;

@@ -5,12 +5,13 @@
 import type { FleetAgent } from "../fleet/agent.ts";
 import type { Issue } from "../gitops/issue-codes.ts";
 import type { GitObject } from "../gitops/kinds.ts";
+import { isDefault } from "../gitops/snapshot.ts";
 import { pathText, type Path } from "../gitops/parse/yaml-convert.ts";
 import { checkDestinations } from "./check-destinations.ts";
 import { checkHosts } from "./check-hosts.ts";
 import { checkObjects } from "./check-objects.ts";
 import { withClaims, withoutClaims, withOwners } from "./claims.ts";
-import { definitionOf, indexOf, isDefault, withDependencies } from "./object-index.ts";
+import { definitionOf, indexOf, withDependencies } from "./object-index.ts";
 import {
   effectiveOwner,
   findTeam,
@@ -74,13 +75,14 @@ export function admitRevision(input: AdmissionInput): Admission {
  * Finds an object's owner by its folder. If the folder of an applied fleet is no longer configured, the fleet's name
  * decides.
  */
-const ownerIn =
-  ({ ownership, objects }: AdmissionInput) =>
-  (object: GitObject): string => {
-    const owner = effectiveOwner(ownership, object.source.file);
-    const isFormer = owner === UNOWNED && !objects.some(({ source }) => source.file === object.source.file);
-    return (isFormer && object.kind === "Fleet" ? teamsOfFleet(ownership, object.name)[0]?.name : undefined) ?? owner;
+function ownerIn({ ownership, objects }: AdmissionInput): (object: GitObject) => string {
+  const files = new Set(objects.map(({ source }) => source.file));
+  return ({ kind, name, source }) => {
+    const owner = effectiveOwner(ownership, source.file);
+    if (owner !== UNOWNED || kind !== "Fleet" || files.has(source.file)) return owner;
+    return teamsOfFleet(ownership, name)[0]?.name ?? owner;
   };
+}
 
 /** Withholding one owner's changes can make those of another fail, such as the other half of a handover. */
 function settle(
@@ -121,7 +123,7 @@ function findDependents({ applied, proposed, ownerOf }: Versions, owners: Readon
         ? undefined
         : withDependencies(findProposed, [object]).find(isMissed);
     if (used === undefined) return [];
-    const message = `it needs the ${used.kind} ${used.name}, and the changes of ${ownerText(ownerOf(used))} are not applied`;
+    const message = `the fleet ${object.name} needs the ${used.kind} ${used.name}, and the changes of ${ownerText(ownerOf(used))} are not applied`;
     return [{ rule: "references", owner, object, path: ["metadata", "name"], message, withholds: true }];
   });
 }

@@ -16,7 +16,7 @@ type Hosts = { agents: readonly FleetAgent[]; samples: readonly FleetAgent[] };
 
 /** Bounds the time for a fleet in which every host has its own configuration. */
 const MAX_RENDERINGS = 200;
-const NOBODY: FleetAgent = {
+const BLANK_AGENT: FleetAgent = {
   uid: "",
   hostName: "",
   os: "linux",
@@ -69,13 +69,13 @@ function groupHosts(snapshot: Objects, { agents, samples }: Hosts): (fleet: Flee
       ...examples.filter(({ identity }) => matches(fleet.spec.selector, identity.labels)),
       ...own.filter(({ identity }) => identity.entry === undefined),
     ];
-    return hosts.length > 0 ? hosts : [alone(NOBODY)];
+    return hosts.length > 0 ? hosts : [alone(BLANK_AGENT)];
   };
 }
 
 const explain = (fleet: Fleet, refused: Destination): Pick<Violation, "message" | "hint"> => ({
   message: `in the fleet ${fleet.name}, ${refusalText(refused)}`,
-  hint: `allowed: ${fleet.destinations?.join(", ") || "none"}; the server's owner can add to ownership.teams[].destinations`,
+  hint: `the team's destinations are: ${fleet.destinations?.join(", ") || "none"}; only the server's configuration can add one`,
 });
 
 /** Where to report a refused destination: at the parameter that supplies it, or else at the exporter's setting. */

@@ -49,12 +49,13 @@ function findAttempts({ applied, proposed, agents }: HostCheck, was: FleetOf, is
     [...after.keys()].filter((name) => routingOf(before.get(name)) !== routingOf(after.get(name))),
   );
   if (changed.size === 0) return [];
-  const [plainWas, plainIs] = [applied, proposed].map((objects) => fleetsIn(objects.map(withoutClaims), agents));
+  const plainWas = fleetsIn(applied.map(withoutClaims), agents);
+  const plainIs = fleetsIn(proposed.map(withoutClaims), agents);
   return agents.flatMap((agent) => {
-    const [from, to] = [is(agent), after.get(plainIs?.(agent)?.name ?? "")];
+    const [from, to] = [is(agent), after.get(plainIs(agent)?.name ?? "")];
     if (from === undefined || to?.team === undefined || from.team === to.team || !changed.has(to.name)) return [];
     // If the fleets already overlapped before the host connected, this change is not at fault.
-    const isOld = before.get(plainWas?.(agent)?.name ?? "")?.team === to.team;
+    const isOld = before.get(plainWas(agent)?.name ?? "")?.team === to.team;
     return was(agent)?.team !== from.team || isOld ? [] : { from, to, owner: to.team };
   });
 }

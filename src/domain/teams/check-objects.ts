@@ -2,8 +2,9 @@
 import { ownerOfFile, effectiveOwner, findTeam, ownerText, SHARED, teamsOfFleet, UNOWNED } from "./ownership.ts";
 import type { Ownership } from "./ownership.ts";
 import type { GitObject } from "../gitops/kinds.ts";
+import { isDefault } from "../gitops/snapshot.ts";
 import { referencesOf } from "../gitops/references.ts";
-import { indexOf, isDefault, type ObjectIndex } from "./object-index.ts";
+import { indexOf, type ObjectIndex } from "./object-index.ts";
 import type { Violation } from "./violation.ts";
 
 type Finding = Omit<Violation, "owner" | "object">;

@@ -54,3 +54,6 @@ export function showWithheld(it: Withheld, fleets: FleetLimit = null, isCauseHid
 
 export const concerns = (fleets: FleetLimit, it: Withheld): boolean =>
   fleets === null || it.fleets.some((fleet) => isWithin(fleets, fleet));
+
+export const visibleWithheld = (fleets: FleetLimit, all: readonly Withheld[]): ShownWithheld[] =>
+  all.filter((it) => concerns(fleets, it)).map((it) => showWithheld(it, fleets));

@@ -11,10 +11,6 @@ export function indexOf(objects: readonly GitObject[]): ObjectIndex {
   return (kind, name) => byName.get(`${kind}/${name}`);
 }
 
-/** Whether this is the default policy or executor, which fleets use without naming it. */
-export const isDefault = ({ kind, name }: Pick<GitObject, "kind" | "name">): boolean =>
-  (kind === "RolloutPolicy" && name === BUILT_IN.policy) || (kind === "Executor" && name === BUILT_IN.executor);
-
 /** The objects, with their blueprints, policies and executors. The fleet that a fleet follows is not included. */
 export function withDependencies(find: ObjectIndex, objects: readonly GitObject[]): GitObject[] {
   const found = new Set(objects);

@@ -1,7 +1,7 @@
 /** Builds a snapshot in which some owners keep their applied objects, and all others get those of the revision. */
 import type { Fleet, GitObject, Inventory, Kind } from "../gitops/kinds.ts";
-import { inventories } from "../gitops/snapshot.ts";
-import { definitionOf, indexOf, isDefault, type ObjectIndex } from "./object-index.ts";
+import { inventories, isDefault } from "../gitops/snapshot.ts";
+import { definitionOf, indexOf, type ObjectIndex } from "./object-index.ts";
 import { SHARED, UNOWNED } from "./ownership.ts";
 
 export type Versions = {

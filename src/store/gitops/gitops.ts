@@ -79,7 +79,7 @@ export async function clearDelivery(db: Db, since: Date): Promise<void> {
   await db.query("update gitops_state set delivery_at = null where delivery_at <= $1", [since]);
 }
 
-export type Judged = {
+export type ValidationResult = {
   commit: string;
   author: string;
   subject: string;
@@ -95,7 +95,7 @@ export type Judged = {
 /** Stores a commit's validation result and issues. Deletes all earlier results, except that of the applied commit. */
 export async function saveValidated(
   tx: Db,
-  { commit, author, subject, at, issues, excerpts, objects, withheld }: Judged,
+  { commit, author, subject, at, issues, excerpts, objects, withheld }: ValidationResult,
 ): Promise<void> {
   const errors = issues.filter(({ severity }) => severity === "error").length;
   const others = `commit <> $1 and commit not in (select coalesce(applied_commit, '') from gitops_state)`;

@@ -42,7 +42,6 @@ export type GitSummary = {
   errorMessage: string | null;
 };
 
-/** An error message can quote the files of any fleet, so only a global role gets it. */
 export async function gitSummary(db: Db, visible: FleetLimit = null): Promise<GitSummary> {
   const { rows } = await db.query<GitSummary>(
     `select state, seen_commit as "seenCommit", applied_commit as "appliedCommit", applied_at as "appliedAt",
@@ -50,6 +49,11 @@ export async function gitSummary(db: Db, visible: FleetLimit = null): Promise<Gi
   );
   const row = rows[0];
   if (row === undefined) throw new Error("gitops_state has no row");
+  return withVisibleError(row, visible);
+}
+
+/** An error message can quote the files of any fleet, so only a global role gets it. */
+export function withVisibleError(row: GitSummary, visible: FleetLimit): GitSummary {
   if (visible === null || row.errorMessage === null) return row;
   return { ...row, errorMessage: "the details require a global role" };
 }

@@ -30,10 +30,10 @@ import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import { isBlocking } from "../../../domain/gitops/validate.ts";
 import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
 import { objectsOfFleets } from "../../../domain/gitops/references.ts";
-import { concerns, issueAccess, showWithheld, type IssueAccess } from "../../../domain/teams/issue-visibility.ts";
+import { issueAccess, visibleWithheld, type IssueAccess } from "../../../domain/teams/issue-visibility.ts";
 import type { Ownership } from "../../../domain/teams/ownership.ts";
 import { readAppliedWithheld } from "../../../store/gitops/withheld.ts";
-import { gitSummary } from "../../../store/views/system.ts";
+import { withVisibleError } from "../../../store/views/system.ts";
 import { showGit } from "../../views/show-git.ts";
 import { visibleFleets } from "../../auth/authorize.ts";
 import { principalOf } from "../../auth/auth.ts";
@@ -170,16 +170,14 @@ async function readStatus(
     whole && visible !== null ? { objects: objectsOfFleets(whole, visible), author: null, subject: null } : whole;
   const head = state.seenCommit === null ? undefined : await readHead(pool, state.seenCommit);
   const access = issueAccess(visible, whole?.objects ?? [], ownership);
-  const withheld = (await readAppliedWithheld(pool)).flatMap((it) =>
-    concerns(visible, it) ? showWithheld(it, visible) : [],
-  );
+  const withheld = visibleWithheld(visible, await readAppliedWithheld(pool));
   const issuesCommit = issuesCommitOf(state);
   const issues = issuesCommit === null ? [] : await readIssues(pool, issuesCommit);
   const ageMs = state.appliedAt === null ? null : now().getTime() - state.appliedAt.getTime();
   return {
     state: state.state,
     ...(isConfigured === false && { configured: false }),
-    error: showGit(await gitSummary(pool, visible)).error,
+    error: showGit(withVisibleError(state, visible)).error,
     seenCommit: state.seenCommit,
     appliedCommit: state.appliedCommit,
     appliedAt: state.appliedAt?.toISOString() ?? null,

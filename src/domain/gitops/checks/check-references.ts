@@ -6,7 +6,7 @@ import { compareText } from "../parse/plain-json.ts";
 import type { Source } from "../parse/read-objects.ts";
 import { referencesOf } from "../references.ts";
 import { hintFor, locatedOf, report, type Revision } from "../revision.ts";
-import { BUILT_IN } from "../snapshot.ts";
+import { isDefault } from "../snapshot.ts";
 import type { Path } from "../parse/yaml-convert.ts";
 
 /** Reports a duplicate kind and name at the second object, naming both positions. */
@@ -31,23 +31,13 @@ export function checkReferences(revision: Revision): Issue[] {
 }
 
 function checkFleets(revision: Revision): Issue[] {
-  return locatedOf(revision, "Fleet").flatMap((located) => {
-    const builtIn: Partial<Record<Kind, string>> = { RolloutPolicy: BUILT_IN.policy, Executor: BUILT_IN.executor };
-    return referencesOf(located.object).flatMap(({ kind, name, path }) =>
-      check(revision, located, kind, name, path, builtIn[kind]),
-    );
-  });
+  return locatedOf(revision, "Fleet").flatMap((located) =>
+    referencesOf(located.object).flatMap(({ kind, name, path }) => check(revision, located, kind, name, path)),
+  );
 }
 
-function check(
-  revision: Revision,
-  source: Source,
-  kind: Kind,
-  name: string | undefined,
-  path: Path,
-  builtIn?: string,
-): Issue[] {
-  if (name === undefined || name === builtIn || revision.declared.has(`${kind}/${name}`)) return [];
+function check(revision: Revision, source: Source, kind: Kind, name: string | undefined, path: Path): Issue[] {
+  if (name === undefined || isDefault({ kind, name }) || revision.declared.has(`${kind}/${name}`)) return [];
   const message = `${kind} ${name} does not exist`;
   return [report(source, { code: "unknown_reference", path, at: "value", message, ...hintFor(revision, kind, name) })];
 }

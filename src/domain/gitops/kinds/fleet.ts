@@ -1,6 +1,7 @@
 /** kind: Fleet, which assigns a blueprint and a collector version to a set of agents. */
 import { parse, satisfies, validRange } from "semver";
 import { z } from "zod";
+import { fleetPatterns } from "../../access/fleet-roles.ts";
 import { duration, exactlyOne, freeForm, reference, refuse, selector, share, versionText } from "./fields.ts";
 
 const choice = z
@@ -147,7 +148,7 @@ export const fleetSpec = z
           "name that sorts first wins (warning `ambiguous_fleet`).",
       }),
     yieldsTo: z
-      .array(z.string().regex(/^[a-z0-9*][a-z0-9*-]{0,62}$/, "must be a fleet name, or a pattern such as web-*"))
+      .array(fleetPatterns.element)
       .max(100)
       .optional()
       .meta({
