@@ -79,6 +79,8 @@ export const FLOW_TIMING = {
   staleAfterMs: 180_000,
   /** A host counts as stalled when an exporter has had data and sent none for this long. */
   stalledAfterMs: 90_000,
+  /** Queued data without a failure may be an ordinary request for this long. */
+  inFlightMs: 10_000,
 } as const;
 
 /** The server keeps this many samples of a host: two hours at rest, or ten minutes of fast reports. */

@@ -203,10 +203,17 @@ export const isStalled = (alias: string, now = "now()"): string =>
   `coalesce(${alias}.stalled_at >= ${alias}.stalled_since + interval '${FLOW_TIMING.stalledAfterMs} ms'
      and ${alias}.stalled_at > ${now} - interval '${FLOW_TIMING.staleAfterMs} ms', false)`;
 
+const FAILED_RATES = RATE_COLUMNS.flatMap(({ outcome }, i) => (outcome === "failed" ? [i + 1] : []));
+
+/** SQL: the only sign of a stall is a queue that has just filled. A collector's queue includes its requests in flight. */
+export const mayBeInFlight = (alias: string): string =>
+  `(${alias}.delivery = 'stalled' and ${alias}.at < ${alias}.stalled_since + interval '${FLOW_TIMING.inFlightMs} ms'
+     and 0 < any(array[${FAILED_RATES.map((i) => `${alias}.rates[${i}]`).join(", ")}]) is not true)`;
+
 /** Like `isStalled`, but a host that has never delivered counts from its first failure. For display, not for gates. */
 export const isNotDelivering = (alias: string, now = "now()"): string =>
   `(${alias}.stalled_since is not null and (${isStalled(alias, now)} or (${alias}.sent_at is null and ${alias}.rates is not null
-     and ${alias}.at > ${now} - interval '${FLOW_TIMING.staleAfterMs} ms')))`;
+     and ${alias}.at > ${now} - interval '${FLOW_TIMING.staleAfterMs} ms' and not ${mayBeInFlight(alias)})))`;
 
 /** SQL for agent `a`. */
 export const IS_AGENT_NOT_DELIVERING = `(a.connected and a.uid in (select fh.host from flow_hosts fh where ${isNotDelivering("fh")}))`;

@@ -2,6 +2,7 @@
 import { summarizeDelivery, type RolloutDelivery, type UpdatedHosts } from "../../domain/delivery/rollout-delivery.ts";
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { hasDeparted } from "../agent/departures.ts";
+import { mayBeInFlight } from "../data-flow/flow-reports.ts";
 import type { Db } from "../database.ts";
 
 /** Undefined if no host is updated, or if a later rollout has started: the reports then describe that one. */
@@ -14,7 +15,7 @@ export async function readRolloutDelivery(
        select count(*)::int as count, min(a.host::text collate "C") as host, h.silence,
            (h.rates is not null and h.at > a.at and h.at > now() - interval '${FLOW_TIMING.staleAfterMs} ms') is true as "isReporting",
            (h.sent_at > a.at) is true as "hasSent", (h.received_at > a.at) is true as "hasReceived",
-           (h.stalled_since is not null and h.stalled_at > a.at) is true as "isStalled",
+           (h.stalled_since is not null and h.stalled_at > a.at and not ${mayBeInFlight("h")}) is true as "isStalled",
            (h.stalled_at > h.stalled_since) is true as "isStalledAgain",
            (h.received_at > a.offered_at - interval '${FLOW_TIMING.staleAfterMs} ms'
              and h.quiet_ms > greatest(h.pause_ms, ${FLOW_TIMING.restEveryMs})) is true as "hadTrafficBefore"

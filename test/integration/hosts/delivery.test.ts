@@ -123,6 +123,17 @@ it("does not announce a plain success while the updated hosts fail", async () =>
   expect((await fleetOf("ended")).proven.warning).toBeDefined();
 });
 
+it("counts an updated host as failing only once its queue cannot be a request in flight", async () => {
+  const [busy, queuing] = [await addHost("flight", "busy"), await addHost("flight", "queuing")];
+  const n = await insertSucceeded(pool, "flight", [busy, queuing], minutesAgo(1), POLICY);
+  const empty = minuteReport(0, { a: 0 });
+  const queued = { ...empty, exporters: empty.exporters.map((it) => ({ ...it, queueSize: 1, queueCapacity: 1_000 })) };
+  const atMs = await feedMinutes(pool, minutesAgo(-10), 1, { [busy]: GOOD, [queuing]: queued });
+  expect(await get(`/rollouts/flight/${n}`)).toMatchObject({ delivery: { hosts: { failing: 0 } } });
+  await feedMinutes(pool, atMs, 1, { [queuing]: queued });
+  expect(await get(`/rollouts/flight/${n}`)).toMatchObject({ delivery: { verdict: "losing", hosts: { failing: 1 } } });
+});
+
 async function insertConfig(exporters: string): Promise<Buffer> {
   const body = `exporters: {a: {}, b: {}}\nservice: {pipelines: {logs: {receivers: [otlp], exporters: [${exporters}]}}}`;
   const hash = createHash("sha256").update(body).digest();

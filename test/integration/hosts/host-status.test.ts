@@ -30,30 +30,30 @@ async function addHost(name: string, fleet: string, { version = "1.0.0", connect
 }
 
 /**
- * Builds one report per character of `minutes`: `s` sends, `f` fails, `-` is idle. The reports are dated in the future,
- * so that none goes stale on a slow machine.
+ * Builds one report per character of `minutes`: `s` sends, `f` fails, `q` only queues, `-` is idle. The reports are dated
+ * in the future, so that none goes stale on a slow machine.
  */
-const reportsOf = (host: string, minutes: string) =>
+const reportsOf = (host: string, minutes: string, stepMs = 60_000) =>
   minutes.split("").map((it, i) => {
     const exporter = {
       id: "otlp",
       signal: "logs",
       sent: Number(it === "s"),
       failed: Number(it === "f"),
-      queueSize: 0,
-      queueCapacity: 0,
+      queueSize: Number(it === "q"),
+      queueCapacity: 1_000,
     } as const;
     const report = {
       run: "a",
       uptimeMs: 600_000,
-      windowMs: 60_000,
+      windowMs: stepMs,
       receivers: [],
       processors: [],
       exporters: [exporter],
       memoryBytes: 1,
       restarts: 0,
     };
-    return { host, atMs: Date.now() + (60 + i) * 60_000, report };
+    return { host, atMs: Date.now() + 3_600_000 + i * stepMs, report };
   });
 
 it("puts hosts that do not deliver first, and notifies only of changes", async (test) => {
@@ -78,6 +78,13 @@ it("puts hosts that do not deliver first, and notifies only of changes", async (
   }
   expect(await get("/fleets/flow")).toMatchObject({ notDelivering: 2, outOfSync: [] });
   expect((await needs())[0]).toMatchObject({ kind: "not_delivering", fleet: "flow" });
+});
+
+it("does not take a new host's first request in flight for a failure", async () => {
+  const hosts = { flying: "q", slow: "qq", sent: "qqs", stuck: "qqqq", refused: "f", dropped: "q-" };
+  for (const [name, reports] of Object.entries(hosts))
+    await storeFlowReports(api.database.pool, reportsOf(await addHost(name, "new"), reports, 4_000));
+  expect(await names("view=not_delivering&fleet=new")).toEqual(["dropped", "refused", "stuck"]);
 });
 
 it("says why a fleet is out of sync", async () => {
