@@ -164,10 +164,15 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     expect(await agentOn(it, WAITING_HOST, "updater")).toMatchObject({ firstInstall: { state: "frozen" } });
   });
 
-  test.concurrent("lifts the freeze: the rollout, its follower and the first install finish", async () => {
+  test.concurrent("lifts the freeze: the rollout, its follower and the first install finish", async ({ expect }) => {
     await control(it, "unfreeze --fleet frozen");
     await untilStates(it, { "frozen/2": "succeeded", "follower/2": "succeeded" });
     await untilEqual(async () => (await agentOn(it, WAITING_HOST, "collector"))?.version, "0.162.0");
+    // The collector connects before its health check ends, and the updater would not stop until then.
+    const updater = `/agents/${(await agentOn(it, WAITING_HOST, "updater"))?.uid}`;
+    await expect
+      .poll(() => it.get(updater))
+      .toMatchObject({ packageStatus: { status: "installed", version: "0.162.0" } });
   });
 
   test.concurrent("promotes past a rolled-back leader, whose stop pauses a new successor until a resume", async () => {
