@@ -6,6 +6,7 @@ import type { Stop, StopCause } from "../../domain/rollout/plan/stops.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { readGitopsState } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
+import { markUrgent } from "../plan/plan-marks.ts";
 import { lockFleet } from "../rollout/rollouts.ts";
 import type { Impact } from "./commit-impact.ts";
 
@@ -25,6 +26,7 @@ export async function blockFleet(tx: Db, { fleet, stop }: FleetStop, nextN?: num
   const row = await lockFleet(tx, fleet);
   if (nextN !== undefined && row.nextN !== nextN) return false;
   await tx.query("update fleets set received_stops = received_stops || $2 where name = $1", [fleet, jsonb([stop])]);
+  await markUrgent(tx, fleet);
   return true;
 }
 

@@ -81,6 +81,11 @@ export async function addMarks(tx: Db, marks: readonly NewMark[]): Promise<void>
   );
 }
 
+/** Wakes the planner for this fleet when the transaction commits. */
+export async function markUrgent(tx: Db, fleet: string): Promise<void> {
+  await tx.query("select mark_for_plan('fleet', $1, true)", [fleet]);
+}
+
 /** Deletes the marks that this transaction has left for these fleets. */
 export async function dropOwnMarks(tx: Db, fleets: readonly string[]): Promise<void> {
   if (fleets.length === 0) return;

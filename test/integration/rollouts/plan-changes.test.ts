@@ -3,6 +3,8 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createPlanner, type Planner } from "../../../src/activities/plan/plan-changes.ts";
 import { FULL_PASS_MS } from "../../../src/domain/rollout/plan/plan-scope.ts";
+import type { Stop } from "../../../src/domain/rollout/plan/stops.ts";
+import { blockFleet } from "../../../src/store/commit/commit-stops.ts";
 import { transaction, type Db, type Pool } from "../../../src/store/database.ts";
 import { readBrokenFleets } from "../../../src/store/plan/broken-fleets.ts";
 import { endRolloutRow } from "../../../src/store/rollout/rollout-end.ts";
@@ -13,6 +15,15 @@ import { applySnapshot, objectsFor } from "../../support/worlds/rollout-world.ts
 const OLD = "0.160.0";
 const NEW = "0.161.0";
 const HOUR_MS = 3_600_000;
+const STOP: Stop = {
+  kind: "abort",
+  at: "2026-01-01T00:00:00.000Z",
+  by: "ada",
+  reason: "drops spans",
+  rollout: "of commit 0123456789ab",
+  version: NEW,
+  configs: [],
+};
 
 let database: TestDatabase;
 let pool: Pool;
@@ -105,6 +116,7 @@ test.each<Case>([
     "a",
   ],
   ["a changed fleet row", () => pool.query("update fleets set baseline = null where name = $1", [b]), false, "b"],
+  ["the stop of a commit", () => transaction(pool, (tx) => blockFleet(tx, { fleet: a, stop: STOP })), true, "a"],
 ])("after %s, only the affected fleets are planned", async (_what, change, isUrgent, fleets) => {
   await change();
   expect(await planner.isDue(revision)).toBe(isUrgent);
