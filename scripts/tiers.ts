@@ -60,7 +60,6 @@ export const SYSTEM_FILES = {
     "git/gitops-crash",
     "git/gitops-same-verdict",
     "git/gitops-webhook",
-    "git/plan-comment",
     "opamp/opamp-replicas",
     "opamp/opamp-sim",
     "releases/version-choice",
@@ -86,11 +85,9 @@ export const SYSTEM_FILES = {
     "rollouts/rollout-upgrade",
     "rollouts/rollout-windows",
     "server/compose",
-    "server/doctor",
     "server/embedded-program",
     "server/proxied-rollout",
     "server/reverse-proxy",
-    "server/telemetry-and-rotation",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;
 
@@ -111,26 +108,32 @@ export const SLOW_FILES = {
     "tutorial",
     "version-with-config",
   ].map((name) => `test/host/${name}.test.ts`),
-  interop: ["catch-up", "forecast-gate", "real-faults", "real-fleet", "real-pod", "watch-readme"].map(
+  interop: ["catch-up", "forecast-gate", "pipeline-guide", "real-faults", "real-fleet", "real-pod", "watch-readme"].map(
     (name) => `test/interop/${name}.test.ts`,
   ),
-  browser: ["test/browser/frame.test.ts"],
-  e2e: ["compose", "depot-faults", "npm-package", "release-files", "standalone"].map(
+  browser: ["add-host", "artifacts", "audit", "frame", "git", "tokens"].map((name) => `test/browser/${name}.test.ts`),
+  contract: ["test/contract/api.test.ts"],
+  e2e: ["compose", "container", "debian-packages", "depot-faults", "npm-package", "release-files", "standalone"].map(
     (name) => `test/e2e/${name}.test.ts`,
   ),
   integration: [
     "automation/automation-examples",
     "depots/depots-chaos",
+    "git/commit-attribution",
+    "git/commit-wait",
     "git/git-host-statuses",
     "git/gitops-remotes",
+    "git/plan-comment",
     "opamp/reported-values",
     "releases/distributions",
     "rollouts/catch-up-scale",
     "rollouts/rollout-growth",
     "rollouts/sweeps",
+    "server/doctor",
     "server/embedded-lifecycle",
     "server/hosted-services",
     "server/lifecycle",
+    "server/telemetry-and-rotation",
     "server/unattended-server",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;
@@ -167,7 +170,7 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   ...split("e2e", 1.25),
   model: project("model", 1),
   compat: project("compat", 0.5),
-  contract: project("contract", 1),
+  ...split("contract", 1),
   ...split("browser", 1.25),
   ...split("interop", 0.75),
   ...split("host", 1.75),
@@ -189,7 +192,7 @@ export const OUTSIDE_CI = ["compose", "containers", "kubernetes", "windows", "ar
 export const GROUPS = {
   default: ["integration-core", "workflow-core", "unit-core"],
   system: ["integration-system", "e2e-core", "workflow-system", "unit-system"],
-  slow: ["host-slow", "interop-slow", "e2e-slow", "integration-slow", "browser-slow"],
+  slow: ["host-slow", "interop-slow", "e2e-slow", "integration-slow", "browser-slow", "contract-slow"],
   /** What CI runs after `default`. */
   rest: [
     "host-core",
@@ -199,7 +202,7 @@ export const GROUPS = {
     "browser-core",
     "collector-image",
     "model",
-    "contract",
+    "contract-core",
     "chaos-system",
     "workflow-system",
     "unit-system",

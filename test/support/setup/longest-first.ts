@@ -7,6 +7,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** The longest files (`build/test-times` has the figures). The others follow as vitest orders them. */
 const LONGEST = [
   "test/integration/git/commits.test.ts",
+  "test/integration/git/commit-wait.test.ts",
   "test/integration/rollouts/rollout-data-flow.test.ts",
   "test/integration/automation/executors.test.ts",
   "test/integration/server/lifecycle.test.ts",
