@@ -38,11 +38,15 @@ export async function post(
       signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
     }).catch(() => undefined);
     const at = performance.now();
-    await response?.body?.cancel();
+    const text = await response?.text().catch(() => undefined);
     if (response?.ok) return { outcome: "taken", at };
-    if (response?.status === 409) return { outcome: "refused", at };
-    if (response !== undefined && response.status < 500 && response.status !== 429)
-      throw new Error(`${path} returned ${response.status}`);
+    if (response === undefined || text === undefined) continue;
+    if (response.status === 409) {
+      // The key of a request that died with its server stays taken until its lease ends.
+      if ((JSON.parse(text) as { code: string }).code === "idempotency_in_progress") continue;
+      return { outcome: "refused", at };
+    }
+    if (response.status < 500 && response.status !== 429) throw new Error(`${path} returned ${response.status}`);
   }
   return undefined;
 }
