@@ -7,7 +7,7 @@ const TIMEOUT_MS = 15_000;
 const AGAIN_MS = 200;
 
 type Server = Pick<Stage, "api" | "credentials">;
-/** `refused` is HTTP 409: the rollout has ended, or the control no longer applies to its state. */
+/** `refused` is a final HTTP 409: the rollout has ended, or the control no longer applies to its state. */
 export type Answer = { outcome: "taken" | "refused"; at: number };
 
 export const control = (

@@ -60,7 +60,7 @@ export async function createActivities(
   const [source, index] = [createArtifactSource(), createReleaseIndex()];
   const nodes = createDepotClients(await followDepotTokens(depots, log));
   const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
-  const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
+  const validator = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const executing = executors(settings.executors.secrets, { pool, listener, log });
   const checks = { executors: executing.executorCheck, queryProvider: queryProviderOf(analysis.providers) };
   const engine = { minCopies, publicUrl, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
@@ -73,7 +73,7 @@ export async function createActivities(
         limits: limitsOf(gitops),
         pollIntervalMs: gitops.pollIntervalMs,
         ownership: settings.ownership,
-        validate: (files, at, signal) => judge.validate(files, at, { ...validationOptionsOf(settings), signal }),
+        validate: (files, at, signal) => validator.validate(files, at, { ...validationOptionsOf(settings), signal }),
         now,
         log,
       }),
@@ -92,7 +92,7 @@ export async function createActivities(
         source.close(),
         index.close(),
         nodes.close(),
-        judge.close(),
+        validator.close(),
         sender.close(),
         executing.close(),
       ]);

@@ -34,13 +34,13 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     maxFileBytes: CONTRACT_DEFAULTS.maxFileBytes,
     base: gitops.path,
   };
-  const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
+  const validator = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const validateFiles = async (
     files: readonly RepositoryFile[],
     commit: string | null,
     visible: FleetLimit,
   ): Promise<ValidatedRevision> => {
-    const verdict = await judge.validate(files, limits, validationOptionsOf(settings));
+    const verdict = await validator.validate(files, limits, validationOptionsOf(settings));
     const base = (await readGitopsState(pool)).appliedCommit;
     const admitted = await applyTeams(pool, ownership, { verdict, files, limits, base, visible });
     // The applied commit skips `keepStored`, so that its plan shows how the current rules would treat the next commit.

@@ -1,16 +1,12 @@
 /** Which fleets a commit changed, if one poll sees several commits, with real Git, PostgreSQL and Temporal. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { mentioning } from "../../support/mentioning.ts";
-import { commitSteps, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
-import { createCommitWorld, GATED, only, type CommitWorld } from "../../support/worlds/commit-world.ts";
+import { commitSteps, createWorldWithReleases, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
+import { GATED, only, type CommitWorld } from "../../support/worlds/commit-world.ts";
 import { object } from "../../support/worlds/git-repository.ts";
 
 let w: CommitWorld;
-beforeAll(async () => {
-  w = await createCommitWorld();
-  for (const version of ["0.160.0", "0.161.0", "0.162.0", "0.163.0"]) await putArtifact(w.world.pool, version);
-});
+beforeAll(async () => void (w = await createWorldWithReleases()));
 afterAll(() => w.close());
 const { push, git, wait, resultOf, stop, run, approve, forcePush } = commitSteps(() => w);
 

@@ -3,16 +3,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { runMyrctl } from "../../../src/cli/program.ts";
 import { withCheckReason } from "../../../src/domain/restore/notice.ts";
 import { eventually } from "../../support/eventually.ts";
-import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { mentioning } from "../../support/mentioning.ts";
-import { commitSteps, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
-import { createCommitWorld, GATED, only, type CommitWorld } from "../../support/worlds/commit-world.ts";
+import { commitSteps, createWorldWithReleases, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
+import { GATED, only, type CommitWorld } from "../../support/worlds/commit-world.ts";
 
 let w: CommitWorld;
-beforeAll(async () => {
-  w = await createCommitWorld();
-  for (const version of ["0.160.0", "0.161.0", "0.162.0", "0.163.0"]) await putArtifact(w.world.pool, version);
-});
+beforeAll(async () => void (w = await createWorldWithReleases()));
 afterAll(() => w.close());
 const { push, git, wait, resultOf, stop, run, approve, forcePush, refOf, commitsOf } = commitSteps(() => w);
 

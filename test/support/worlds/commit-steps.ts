@@ -2,10 +2,17 @@
 import { expect } from "vitest";
 import type { CommitControlAnswer, CommitStatus } from "../../../src/domain/api-schemas/commit.ts";
 import { countByCommit } from "../../../src/store/fleet/applied-configs.ts";
-import { shared, type CommitWorld } from "./commit-world.ts";
+import { putArtifact } from "../fakes/row-hosts.ts";
+import { createCommitWorld, shared, type CommitWorld } from "./commit-world.ts";
 
 export const LOUD = shared({ verbosity: "detailed" });
 export const REASON = ["--reason", "drops spans"];
+
+export async function createWorldWithReleases(): Promise<CommitWorld> {
+  const created = await createCommitWorld();
+  for (const version of ["0.160.0", "0.161.0", "0.162.0", "0.163.0"]) await putArtifact(created.world.pool, version);
+  return created;
+}
 
 /** `world` is a function, because a test file creates its world after it has defined its tests. */
 export function commitSteps(world: () => CommitWorld) {
