@@ -11,7 +11,7 @@ import { SEARCH_ATTRIBUTES } from "../temporal/messages.ts";
 import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
 import { accepts, type PortBook } from "./ports.ts";
 import { endProcess, findProcesses } from "./processes.ts";
-import { registerSearchAttributes, setRetention } from "../temporal/namespace.ts";
+import { findMissingSearchAttributes, registerSearchAttributes, setRetention } from "../temporal/namespace.ts";
 import { ensureTemporal, knownFlags, serverVersionOf, type FoundProgram } from "./temporal-program.ts";
 
 export type TemporalOptions = {
@@ -58,6 +58,8 @@ const SETTINGS = [
   // By default no timer fires sooner than in one second, and a new namespace is unknown for up to two.
   'history.timerProcessorMaxTimeShift="100ms"',
   'system.namespaceCacheRefreshInterval="500ms"',
+  // The development server would read the search attributes from its database for most requests: a sixth of its CPU.
+  "system.forceSearchAttributesCacheRefreshOnRead=false",
 ];
 
 /** Settings that save work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
@@ -201,6 +203,8 @@ async function prepareNamespace(
     try {
       await setRetention(connection, NAMESPACE, Math.max(retentionMs, MIN_RETENTION_MS));
       await registerSearchAttributes(connection, NAMESPACE);
+      const [absent] = await findMissingSearchAttributes(connection, NAMESPACE);
+      if (absent !== undefined) return new Error(`the search attribute ${absent} is not usable yet`);
     } finally {
       await connection.close();
     }

@@ -24,6 +24,8 @@ const PREFIX = "myriarch-test-";
 export const TEMPORAL_SETTINGS = [
   ...LEAN_TEMPORAL,
   "history.visibilityProcessorMaxPollRPS=10",
+  // Tests create namespaces, and use their search attributes at once.
+  "system.forceSearchAttributesCacheRefreshOnRead=true",
   // Deleting a workflow history waits for these intervals, which are 30 s by default.
   'history.transferProcessorUpdateAckInterval="1s"',
   'history.visibilityProcessorUpdateAckInterval="1s"',
