@@ -29,7 +29,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 const [LOOK_MS, ANNOUNCE_MS] = [4_000, 1_000];
 /** While attempts are in flight, reports of other hosts cause a check at most this often. */
 const BUSY_LOOK_MS = 1_000;
-const SIGNAL_WAIT_MS = 100;
+/** While a signal may be unhandled, the wait before the next check doubles within these bounds. */
+const SIGNAL_WAIT_MS = { least: 100, most: 1_600 };
 /** A timer may fire a millisecond early. */
 const TIMER_SLACK_MS = 2;
 /** Each heartbeat is a write in Temporal. The timeout is 12 s. */
@@ -71,6 +72,7 @@ class WaveWatch {
   #refillsUntilMs = 0;
   /** True if the last offers took every free slot, so that the next ones will probably find hosts too. */
   #hasFilled = false;
+  #signalWaitMs = SIGNAL_WAIT_MS.least;
 
   constructor(deps: RolloutDeps, { agenda, askTurn }: Omit<Borrowed, "release">, input: WatchInput) {
     this.#deps = deps;
@@ -145,10 +147,12 @@ class WaveWatch {
     const { pool, now } = this.#deps;
     const { fleet, n, k, direction } = this.#input;
     if (await mayHaveUnhandledSignal(this.#deps, this.#input)) {
-      this.#restsUntilMs = Math.max(this.#restsUntilMs, now().getTime() + SIGNAL_WAIT_MS);
+      this.#restsUntilMs = Math.max(this.#restsUntilMs, now().getTime() + this.#signalWaitMs);
+      this.#signalWaitMs = Math.min(SIGNAL_WAIT_MS.most, 2 * this.#signalWaitMs);
       this.#isStale = true;
       return;
     }
+    this.#signalWaitMs = SIGNAL_WAIT_MS.least;
     const { opened } = await offerInChunks(this.#deps, { fleet, n, k, direction }, OFFER_BATCH);
     const hosts = await batchTransaction(pool, (tx) => hostsInFlight(tx, fleet, n));
     this.#agenda.setInFlight(hosts, now().getTime(), false);
