@@ -1,6 +1,8 @@
 /** Reads a rollout for its workflow, with the decisions that its history does not have yet. */
 import { instantText } from "../../domain/explain/explain-time.ts";
 import { rolloutPath } from "../../domain/notify/describe.ts";
+import { describeHolds } from "../../domain/rollout/blockers.ts";
+import { isHeld } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { maskInText } from "../../domain/secrets/mask.ts";
 import type { Story } from "../../domain/story/decisions.ts";
@@ -45,9 +47,18 @@ export async function loadRollout(deps: Deps, ref: RolloutRef): Promise<Loaded> 
   return {
     ...view,
     // Read the story after the view, so that it includes every decision that the view reflects.
-    story: await readStory(deps, ref, recordedId),
+    story: withEarlierPause(await readStory(deps, ref, recordedId), ref, view),
     watchesGates: n > 0 && (await readGateWatchers(pool, ref)).length > 0,
     ...(isRollingBack && { rollbackVersions: await readRollbackVersions(pool, ref) }),
+  };
+}
+
+/** A catch-up's new run does not repeat earlier decisions, so it begins with the pause that still applies. */
+function withEarlierPause(story: Story, { n, isFirst }: RolloutRef, { holds, readAt = "" }: RolloutView): Story {
+  if (n > 0 || isFirst !== true || !isHeld(holds) || story.events.length > 0) return story;
+  return {
+    ...story,
+    plan: { summary: `from an earlier run: ${maskInText(describeHolds(holds))}`, at: instantText(Date.parse(readAt)) },
   };
 }
 

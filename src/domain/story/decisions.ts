@@ -88,8 +88,8 @@ export type StoryEvent = Line & {
   isLate?: true;
 };
 /**
- * `lastId`: the rollout's latest decision, whether or not it has an event. `plan` is set only for the first read of a
- * workflow run.
+ * `lastId`: the rollout's latest decision, whether or not it has an event. `plan` is the first row of a workflow
+ * run, and is set only for its first read.
  */
 export type Story = { events: StoryEvent[]; lastId: number; plan?: Line & { at: string } };
 

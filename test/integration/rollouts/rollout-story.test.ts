@@ -345,3 +345,17 @@ test("a catch-up's history says what it offered and how that ended", async () =>
       expect.arrayContaining(["catch-up: offer the configuration to new-1", "catch-up: done (1 offer, 0 failures)"]),
     );
 });
+
+test("a catch-up that restarts paused says why", async () => {
+  await addHosts(1);
+  await world.hosts.add("new-1", undefined, { script: "silent" });
+  await pokeReconcile(world.client, "a new host");
+  const workflow = world.client.workflow.getHandle(WORKFLOW_IDS.catchUp(world.fleet));
+  const told = async () => lines(await readStory(world.client, workflow.workflowId).catch(() => []));
+  await expect.poll(told).toContainEqual(like("catch-up: offer", "new-1"));
+  await workflow.signal("pause", { reason: "disk alarm" });
+  await expect.poll(told).toContainEqual(like("pause by", "disk alarm", ""));
+  await workflow.terminate();
+  await pokeReconcile(world.client, "a lost workflow");
+  await expect.poll(told).toContainEqual(like("from an earlier run", "disk alarm"));
+});
