@@ -1,7 +1,7 @@
 /** Starts and signals workflows from activities. Starts are idempotent: "already started" counts as success. */
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError, type Client } from "@temporalio/client";
 import { platformText, type ArtifactRef } from "../domain/artifact/asset.ts";
-import { poke, QUEUES, refresh, WORKFLOW_IDS } from "../temporal/messages.ts";
+import { poke, QUEUES, refresh, WORKFLOW_IDS, workflowIdOf } from "../temporal/messages.ts";
 
 /** Starts the fetch of one artifact unless one is running. */
 export async function startFetch(client: Client, ref: ArtifactRef): Promise<void> {
@@ -88,12 +88,11 @@ export async function startRollout(client: Client, it: Startable): Promise<boole
  */
 export async function tellChanged(
   client: Client,
-  { fleet, n, kind }: Pick<Startable, "fleet" | "n" | "kind">,
+  name: Pick<Startable, "fleet" | "n">,
   cause: "ending" | "window" | "promotion",
 ): Promise<void> {
-  const id = kind === "catch_up" ? WORKFLOW_IDS.catchUp(fleet) : WORKFLOW_IDS.rollout(fleet, n);
   try {
-    await client.workflow.getHandle(id).signal(refresh, { cause });
+    await client.workflow.getHandle(workflowIdOf(name)).signal(refresh, { cause });
   } catch (error) {
     if (!(error instanceof WorkflowNotFoundError)) throw error;
   }

@@ -41,6 +41,10 @@ export const WORKFLOW_IDS = {
   noticeWatch: "notice-watch",
 } as const;
 
+/** Rollout 0 is the fleet's catch-up. */
+export const workflowIdOf = ({ fleet, n }: { fleet: string; n: number }): string =>
+  n === 0 ? WORKFLOW_IDS.catchUp(fleet) : WORKFLOW_IDS.rollout(fleet, n);
+
 export const SEARCH_ATTRIBUTES = [
   "MyriarchFleet",
   "MyriarchRollout",

@@ -9,7 +9,8 @@ import {
   setNeedsSignal,
   type OpenRollout,
 } from "../../store/rollout/open-rollouts.ts";
-import { describeRun } from "../rollout/lost-stops.ts";
+import { noteRunning } from "../rollout/deleted-workflows.ts";
+import { applyLostStops } from "../rollout/lost-stops.ts";
 import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
@@ -49,7 +50,7 @@ export function createWorkflowKeeper(
       const { fleet, n, kind } = rollout;
       // A catch-up on hold sleeps until it is signaled.
       const hasUnblocked = hasWorkUnderHold(rollout, rollout.waiting);
-      const isRunning = trusted.has(rollout) || (await describeRun(deps, rollout))?.status.name === "RUNNING";
+      const isRunning = trusted.has(rollout) || (await applyLostStops(deps, rollout))?.status.name === "RUNNING";
       if (kind === "catch_up" && (hasUnblocked || !isWoken(fleet, atMs))) await wakeCatchUp(client, fleet);
       else if (!isRunning && (await startRollout(client, rollout))) {
         started.push(`${fleet}/${n}`);
@@ -58,8 +59,13 @@ export function createWorkflowKeeper(
       else if (rollout.isDue) await tellChanged(client, rollout, "window");
       Context.current().heartbeat();
     }
+    const isNew = (one: OpenRollout): boolean => !seenMs.has(keyOf(one)) || started.includes(`${one.fleet}/${one.n}`);
+    await noteRunning(
+      deps,
+      open.filter((one) => one.kind === "change" && isNew(one)),
+    );
     for (const ended of await rolloutsNeedingSignal(pool)) {
-      await tellChanged(client, { ...ended, kind: "change" }, "ending");
+      await tellChanged(client, ended, "ending");
       await setNeedsSignal(pool, ended, false);
     }
     seenMs = new Map(open.map((one) => [keyOf(one), trusted.has(one) ? (seenMs.get(keyOf(one)) ?? 0) : atMs]));

@@ -181,7 +181,7 @@ async function carryOut({ pool, client, now }: PromotionDeps, { rollout, next }:
       }),
     );
   if (!isChanged && !rollout.isDue) return;
-  await tellChanged(client, { ...rollout, kind: "change" }, "promotion");
+  await tellChanged(client, rollout, "promotion");
   await markTold(pool, rollout);
 }
 

@@ -20,6 +20,7 @@ import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
 import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { readWindowGate } from "../../store/rollout/window-gate.ts";
+import { unmarkWorkflow } from "../../store/rollout/workflow-marks.ts";
 import { advanceAnalysis, type DueCheck } from "../analysis/analysis-gate.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { watchHosts } from "./start-flow-checks.ts";
@@ -143,6 +144,7 @@ async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Dec
     await readRollout(tx, row.fleet, row.n, "update");
     await recordRound(tx, row, now);
     await endRound(tx, row, now);
+    await unmarkWorkflow(tx, row);
   });
   await endFlowRound(pool, row);
   // No host that can get an offer still needs an archive.

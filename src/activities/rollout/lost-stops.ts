@@ -7,8 +7,9 @@ import { readControlRequest } from "../../domain/rollout/read-control-request.ts
 import { mayTakeEffect, traceSignals, type RunLog } from "../../domain/rollout/trace-signals.ts";
 import { applyMessage } from "../../store/rollout/control-messages.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
-import { WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { workflowIdOf } from "../../temporal/messages.ts";
 import { tellChanged } from "../start-workflows.ts";
+import { pauseIfDeleted } from "./deleted-workflows.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { readRunLog } from "./run-log.ts";
 
@@ -19,13 +20,15 @@ const MAX_CHECKED = 10_000;
 /** The runs whose predecessor's stops have been applied. Doing that again is harmless. */
 const checked = new Set<string>();
 
-/** Describes the rollout's latest run, after applying the stops that were lost with it or with the run that it replaced. */
-export async function describeRun(deps: Deps, name: RolloutName): Promise<WorkflowExecutionDescription | undefined> {
+/** Applies the stops that were lost with the rollout's latest run, or with the run that it replaced. Returns that run. */
+export async function applyLostStops(deps: Deps, name: RolloutName): Promise<WorkflowExecutionDescription | undefined> {
   const { client } = deps;
-  const { fleet, n } = name;
-  const workflowId = n === 0 ? WORKFLOW_IDS.catchUp(fleet) : WORKFLOW_IDS.rollout(fleet, n);
+  const workflowId = workflowIdOf(name);
   const run = await describe(client, workflowId);
-  if (run === undefined) return undefined;
+  if (run === undefined) {
+    await pauseIfDeleted(deps, name);
+    return undefined;
+  }
   const isTerminated = run.status.name === "TERMINATED";
   const firstRun = run.raw.workflowExecutionInfo?.firstRunId;
   if (!isTerminated && (firstRun === run.runId || checked.has(run.runId))) return run;
@@ -34,7 +37,7 @@ export async function describeRun(deps: Deps, name: RolloutName): Promise<Workfl
   if (isTerminated && log !== undefined) closed.set(run.runId, log);
   for (const [id, its] of closed) await applyStops(deps, name, { workflowId, id, log: its });
   if (isTerminated) return run;
-  if (closed.size > 0) await tellChanged(client, { fleet, n, kind: n === 0 ? "catch_up" : "change" }, "ending");
+  if (closed.size > 0) await tellChanged(client, name, "ending");
   if (checked.size >= MAX_CHECKED) checked.clear();
   checked.add(run.runId);
   return run;

@@ -22,6 +22,7 @@ import { assignWave, cancelPending, countWave } from "../../store/rollout/target
 import { chooseHosts, delayStart, surveyHosts, type Survey } from "../../store/rollout/wave-hosts.ts";
 import { createAgendas } from "./agendas.ts";
 import { findNeeded } from "./artifacts-note.ts";
+import { noteRunning } from "./deleted-workflows.ts";
 import { watchOrPark, type Observed, type ObserveInput } from "./parked-waves.ts";
 import { awaitHandledSignals } from "./unhandled-signals.ts";
 import { watchWave } from "./watch-wave.ts";
@@ -66,6 +67,8 @@ export function createTargetActivities(deps: RolloutDeps) {
     /** Opens at most `limit` offers of a wave (`k` null: of the whole rollout). Safe to repeat. */
     async openOffers({ limit, ...scope }: OfferScope & RolloutRef & { limit: number }): Promise<Offered & Reported> {
       await awaitHandledSignals(deps, scope);
+      // A catch-up's workflow exists only from here to the end of its round.
+      if (scope.n === 0) await noteRunning(deps, [scope]);
       const offered = await offerInChunks(deps, scope, limit);
       return { ...offered, view: offered.opened + offered.cancelled > 0 ? await loadIfDue(deps, scope) : undefined };
     },

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isGrpcServiceError } from "@temporalio/client";
 import { ApplicationFailure, ApplicationFailureCategory } from "@temporalio/common";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
-import { describeRun } from "./lost-stops.ts";
+import { applyLostStops } from "./lost-stops.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 
 type Deps = Pick<RolloutDeps, "pool" | "client" | "now">;
@@ -17,7 +17,7 @@ const WAITS_MS = [10, 20, 40, 80, 160, 320];
 /** Also true if Temporal does not answer, because the sender of a signal may still reach it. */
 export async function mayHaveUnhandledSignal(deps: Deps, name: RolloutName): Promise<boolean> {
   try {
-    const { raw } = (await describeRun(deps, name)) ?? {};
+    const { raw } = (await applyLostStops(deps, name)) ?? {};
     const isApplying = raw?.pendingActivities?.some(({ activityType }) => activityType?.name === "applyControl");
     return raw?.pendingWorkflowTask != null || isApplying === true;
   } catch (error) {

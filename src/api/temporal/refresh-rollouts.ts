@@ -1,7 +1,7 @@
 /** Notifies rollout workflows that their rows have changed, with a timeout. */
 import { WorkflowNotFoundError, type Client } from "@temporalio/client";
 import type { Logger } from "pino";
-import { refresh, WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { refresh, workflowIdOf } from "../../temporal/messages.ts";
 import type { RolloutName } from "../../store/artifact/releases.ts";
 
 const WITHIN_MS = 2_000;
@@ -14,7 +14,7 @@ export const createRefresh =
   (client: Client, log: Pick<Logger, "warn">) =>
   async (rollouts: readonly RolloutName[], cause: string): Promise<boolean> => {
     const told = rollouts.map(({ fleet, n }) => {
-      const id = n === 0 ? WORKFLOW_IDS.catchUp(fleet) : WORKFLOW_IDS.rollout(fleet, n);
+      const id = workflowIdOf({ fleet, n });
       return client
         .withDeadline(Date.now() + WITHIN_MS, () => client.workflow.getHandle(id).signal(refresh, { cause }))
         .catch((error: unknown) => {

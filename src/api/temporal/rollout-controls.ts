@@ -29,6 +29,7 @@ import {
   QUEUES,
   refresh,
   WORKFLOW_IDS,
+  workflowIdOf,
   type Control,
   type ControlAnswer,
   type ControlRequest,
@@ -248,7 +249,7 @@ async function sendUpdate<T>(
   const { client } = deps;
   if (call.sentMs === undefined) await writeRequest(deps.pool, call, deps.now());
   const updateId = requestIdOf(call);
-  const workflowId = n === 0 ? WORKFLOW_IDS.catchUp(fleet) : WORKFLOW_IDS.rollout(fleet, n);
+  const workflowId = workflowIdOf({ fleet, n });
   const request = {
     request: updateId,
     by: principal,

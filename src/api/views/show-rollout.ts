@@ -36,7 +36,7 @@ import { readMembers } from "../../store/rollout/wave-hosts.ts";
 import { readMeasured, readRolloutFreeze } from "../../store/rollout/window-gate.ts";
 import { isCheckingRestore } from "../../store/restore-check/outage.ts";
 import { findStalled, showStall } from "./show-stall.ts";
-import { WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { workflowIdOf } from "../../temporal/messages.ts";
 import { showAnalysis } from "./show-analysis.ts";
 import { showFreezes } from "./show-freezes.ts";
 import { showUnresolved } from "./show-unresolved.ts";
@@ -76,7 +76,7 @@ async function showSummary(
 }
 
 function showStored(it: RolloutSummary, links: TemporalLinks, isChecking: boolean): Summary {
-  const workflowId = it.kind === "catch_up" ? WORKFLOW_IDS.catchUp(it.fleet) : WORKFLOW_IDS.rollout(it.fleet, it.n);
+  const workflowId = workflowIdOf(it);
   return {
     fleet: it.fleet,
     n: it.n,

@@ -16,6 +16,7 @@ import { decideAllHosts } from "../rollback/continue-rollback.ts";
 import { announce } from "./announce.ts";
 import { noteBlocked, noteRolloutEnd } from "../notify/notify-rollout.ts";
 import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
+import { unmarkWorkflow } from "./workflow-marks.ts";
 import { applyEvent } from "./write-lifecycle.ts";
 import { readAbandoned } from "../data-flow/wave-flow.ts";
 
@@ -71,6 +72,7 @@ export async function endRolloutRow(
     await blockChange(tx, row, outcome, reason, now);
   if (row.kind === "catch_up" && outcome === "aborted")
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
+  if (row.kind === "catch_up") await unmarkWorkflow(tx, row);
   await proveNewest(tx, fleet);
   if (outcome === "succeeded" && owner.baseline?.hasRun === true && (await hadNoHost(tx, row)))
     await tx.query("update fleets set baseline = $2 where name = $1", [

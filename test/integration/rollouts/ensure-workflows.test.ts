@@ -1,4 +1,5 @@
 /** With many open rollouts, the planner asks Temporal about a few in each round and still finds a lost workflow. */
+import { randomUUID } from "node:crypto";
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError, type Client } from "@temporalio/client";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -40,6 +41,9 @@ async function losingOne(count: (running: number) => Promise<number>) {
   });
   const client = {
     workflow: { start, getHandle, count: async () => ({ count: await count(running.size) }) },
+    // Each answer has a new ID, as after the loss of Temporal's database.
+    workflowService: { describeNamespace: async () => ({ namespaceInfo: { id: randomUUID() } }) },
+    options: {},
     withDeadline: (_at: number, call: () => unknown) => call(),
   } as unknown as Client;
   const ensure = createWorkflowKeeper({ pool: database.pool, client, now: () => new Date(nowMs) } as RolloutDeps);

@@ -443,6 +443,81 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     expect((await world.pool.query(forward, [world.fleet])).rowCount).toBe(1);
   });
 
+  async function deleteWorkflow() {
+    const { workflowId, runId } = await workflow().describe();
+    const { namespace } = world.client.options;
+    await world.client.workflowService.deleteWorkflowExecution({ namespace, workflowExecution: { workflowId, runId } });
+    await eventually("its history is gone", () =>
+      workflow()
+        .describe()
+        .then(
+          () => false,
+          () => true,
+        ),
+    );
+  }
+  const marks = async () =>
+    (
+      await world.pool.query("select from rollout_workflows where (fleet, n) = ($1, $2) and namespace_id is not null", [
+        world.fleet,
+        n,
+      ])
+    ).rowCount;
+  async function startSilent() {
+    for (const name of ["a", "b"]) await world.hosts.add(name, "0.160.0", { script: "silent" });
+    await world.commit("0.161.0", oneAtATime);
+    await world.until("one host has its offer", async () => (await offered()) === 1 && (await marks()) === 1);
+  }
+  async function letHostsAnswer(...names: string[]) {
+    await pokeReconcile(world.client, "a lost workflow");
+    for (const name of names) world.hosts.script(name, "ok");
+    for (const name of names) await world.hosts.kick(name);
+  }
+
+  test("may have been deleted with the workflow, so the rollout is paused until it is resumed", async () => {
+    await startSilent();
+    await withoutWorker(async () => {
+      await world.signal("abort");
+      await deleteWorkflow();
+    });
+    await letHostsAnswer("a", "b");
+    await world.state(1, "paused");
+    await world.until("the first host has succeeded", async () => (await world.rollout(1)).counts.succeeded === 1);
+    expect([await offered(), (await world.rollout(1)).holds.operator?.by]).toEqual([1, "system"]);
+    await world.control("resume");
+    await world.state(1, "succeeded");
+  });
+
+  test("is not assumed after the loss of Temporal's database, so the rollout continues", async () => {
+    await startSilent();
+    await withoutWorker(async () => {
+      await deleteWorkflow();
+      await world.pool.query("update rollout_workflows set namespace_id = 'lost' where fleet = $1", [world.fleet]);
+    });
+    await letHostsAnswer("a", "b");
+    await world.state(1, "succeeded");
+  });
+
+  test("may have been deleted with a running catch-up, but not with one that had ended", async () => {
+    await world.hosts.add("a", "0.160.0");
+    await world.commit("0.161.0", oneAtATime);
+    await world.state(1, "succeeded");
+    n = 0;
+    const isIdle = async () => (await workflow().describe()).status.name === "COMPLETED";
+    await world.hosts.add("b", "0.160.0");
+    await world.until(
+      "b has caught up",
+      async () => (await world.hosts.versions())["0.161.0"] === 2 && (await isIdle()),
+    );
+    await deleteWorkflow();
+    await world.hosts.add("c", "0.160.0", { script: "silent" });
+    await world.until("the next round runs", async () => (await marks()) === 1);
+    expect((await world.rollout(0)).holds).toEqual({});
+    await withoutWorker(deleteWorkflow);
+    await letHostsAnswer("c");
+    await world.state(0, "paused");
+  });
+
   test("a termination cancels the running wave, which pauses nothing, also after a reset", async () => {
     await world.hosts.add("a", "0.160.0", { script: "silent" });
     await world.commit("0.161.0", oneAtATime);

@@ -62,6 +62,7 @@ export const activityContextOf = (workflowId: string, sleep: () => Promise<void>
 export class Server {
   readonly clock: Clock;
   readonly activities: Record<string, Callable> = {};
+  #namespaces = 0;
   readonly #workflows: Record<string, Callable>;
   /** The running workflows by ID, oldest first. */
   readonly #runs = new Map<string, Run>();
@@ -167,7 +168,10 @@ export class Server {
         },
       }),
     };
-    return { workflow, withDeadline: (_ms: number, call: () => unknown) => call() } as unknown as Client;
+    // A lost workflow stands for the loss of Temporal's database, which changes the ID. Deletions need a real server.
+    const workflowService = { describeNamespace: async () => ({ namespaceInfo: { id: String(this.#namespaces++) } }) };
+    const withDeadline = (_ms: number, call: () => unknown) => call();
+    return { workflow, workflowService, withDeadline, options: {} } as unknown as Client;
   }
 
   async #execute(workflow: Callable, id: string, input: unknown[], parent: Run | undefined): Promise<unknown> {

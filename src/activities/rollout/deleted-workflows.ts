@@ -1,0 +1,56 @@
+/**
+ * Deleting a workflow also deletes the signals that no worker has handled. Nothing shows whether a stop was among them,
+ * so the rollout is paused. After the loss of Temporal's database, the namespace has a new ID, and rollouts continue.
+ */
+import { isGrpcServiceError, type Client } from "@temporalio/client";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { appendAudit } from "../../store/auth/audit.ts";
+import { transaction } from "../../store/database.ts";
+import { notePaused } from "../../store/notify/notify-rollout.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
+import { changeRollout } from "../../store/rollout/rollout-state.ts";
+import { markWorkflows, readWorkflowMark, unmarkWorkflow } from "../../store/rollout/workflow-marks.ts";
+import { applyEvent } from "../../store/rollout/write-lifecycle.ts";
+import type { RolloutDeps } from "./rollout-deps.ts";
+
+type Deps = Pick<RolloutDeps, "pool" | "client" | "now">;
+
+/** gRPC's PERMISSION_DENIED and UNIMPLEMENTED. */
+const REFUSALS: ReadonlySet<number> = new Set([7, 12]);
+const REASON = "its workflow was deleted in Temporal, possibly with an unhandled stop signal";
+
+/** Call it while these workflows run. */
+export async function noteRunning(
+  { pool, client }: Deps,
+  rollouts: Parameters<typeof markWorkflows>[1],
+): Promise<void> {
+  if (rollouts.length > 0) await markWorkflows(pool, rollouts, await readNamespaceId(client));
+}
+
+/** Call it when Temporal does not know the rollout's workflow. A rollback is not paused. */
+export async function pauseIfDeleted({ pool, client, now }: Deps, name: RolloutName): Promise<void> {
+  const mark = await readWorkflowMark(pool, name);
+  if (mark === undefined || mark.namespaceId !== (await readNamespaceId(client))) return;
+  await transaction(pool, (tx) =>
+    changeRollout(tx, name, now(), async (row) => {
+      const isMarked = (await unmarkWorkflow(tx, row)) && mark.run === row.run;
+      if (!isMarked || isFinalState(row.state) || row.ending !== null || row.holds.operator !== undefined) return false;
+      const operator = { at: now().toISOString(), by: "system", reason: REASON };
+      await applyEvent(tx, row, { is: "held", holds: { operator } }, now());
+      await notePaused(tx, row, REASON, now());
+      const entry = { principal: "system", action: "rollout.pause", object: `rollout/${row.fleet}/${row.n}` };
+      await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason: REASON } }, now());
+      return true;
+    }),
+  );
+}
+
+/** An account that may not read the ID gets the name. The loss of Temporal's database then pauses rollouts too. */
+async function readNamespaceId({ workflowService, options: { namespace } }: Client): Promise<string> {
+  try {
+    return (await workflowService.describeNamespace({ namespace })).namespaceInfo?.id ?? namespace;
+  } catch (error) {
+    if (isGrpcServiceError(error) && REFUSALS.has(error.code)) return namespace;
+    throw error;
+  }
+}
