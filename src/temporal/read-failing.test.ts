@@ -22,3 +22,16 @@ test("each check describes all busy workflows, and the next 20 sleeping ones in 
   expect(await check()).toEqual(ids);
   for (const from of [1, 21, 41, 1]) expect(await check()).toEqual(["busy", ...ids.slice(from, from + 20)]);
 });
+
+test.each([
+  [100, 5],
+  [101, 2],
+])("%i running workflows are listed %i times in five checks", async (length, times) => {
+  let lists = 0;
+  const running = Array.from({ length }, (_, i) => ({ workflowId: `w${i}`, runId: `w${i}`, type: "rollout" }));
+  const list = ({ query }: { query: string }) => (query.includes("Running") ? (lists++, running) : []);
+  const getHandle = () => ({ describe: async () => ({ status: { name: "RUNNING" }, raw: {} }) });
+  const client = { workflow: { list, getHandle } } as unknown as Client;
+  for (const seconds of [0, 15, 30, 45, 60]) await readFailingWorkflows(client, new Date(seconds * 1000));
+  expect(lists).toBe(times);
+});

@@ -31,7 +31,7 @@ const isSleeping = ({ taskAttempt, activities }: RunningWorkflow): boolean =>
 export async function readFailingWorkflows(client: Client, now: Date): Promise<FailingWorkflow[]> {
   const since = new Date(now.getTime() - FAILED_RUNS_MS).toISOString();
   const failed = await list(client, `ExecutionStatus = 'Failed' and CloseTime > '${since}'`);
-  const open = await list(client, "ExecutionStatus = 'Running'");
+  const open = await listRunning(client, now.getTime());
   const running: RunningWorkflow[] = [];
   const openIds = new Set(open.map(({ runId }) => runId));
   const skipped = (sleeping.get(client) ?? []).filter((runId) => openIds.has(runId)).slice(SLEEPING_PER_CHECK);
@@ -51,6 +51,18 @@ export async function readFailingWorkflows(client: Client, now: Date): Promise<F
       return { ...it, error: error.slice(0, MAX_ERROR_LENGTH) };
     }),
   );
+}
+
+/** A long list is expensive, and mostly has sleeping workflows, so it serves several checks. */
+const LONG_LIST = { size: 100, keptMs: 55_000 };
+const listed = new WeakMap<Client, { atMs: number; open: WorkflowExecutionInfo[] }>();
+
+async function listRunning(client: Client, nowMs: number): Promise<WorkflowExecutionInfo[]> {
+  const last = listed.get(client);
+  if (last && last.open.length > LONG_LIST.size && Math.abs(nowMs - last.atMs) < LONG_LIST.keptMs) return last.open;
+  const open = await list(client, "ExecutionStatus = 'Running'");
+  listed.set(client, { atMs: nowMs, open });
+  return open;
 }
 
 /** Filters by our task queue, because the namespace may be shared. */
