@@ -2,7 +2,9 @@
  * Terminating a workflow discards the messages that no worker has handled, and so can a reset. The stops
  * among them are still in the closed run's history, and are applied from there.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { WorkflowNotFoundError, type Client, type WorkflowExecutionDescription } from "@temporalio/client";
+import { optionalTsToMs } from "@temporalio/common/lib/time.js";
 import { readControlRequest } from "../../domain/rollout/read-control-request.ts";
 import { mayTakeEffect, traceSignals, type RunLog } from "../../domain/rollout/trace-signals.ts";
 import { applyMessage } from "../../store/rollout/control-messages.ts";
@@ -16,6 +18,9 @@ import { readRunLog } from "./run-log.ts";
 type Deps = Pick<RolloutDeps, "pool" | "client" | "now">;
 
 const DEADLINE_MS = 3_000;
+/** `temporal.api.enums.v1.PENDING_WORKFLOW_TASK_STATE_STARTED` */
+const TASK_STARTED = 2;
+const TASK_POLL_MS = 250;
 const MAX_CHECKED = 10_000;
 /** The runs whose predecessor's stops have been applied. Doing that again is harmless. */
 const checked = new Set<string>();
@@ -43,9 +48,13 @@ export async function applyLostStops(deps: Deps, name: RolloutName): Promise<Wor
   return run;
 }
 
-const describe = (client: Client, workflowId: string): Promise<WorkflowExecutionDescription | undefined> =>
+const describe = (
+  client: Client,
+  workflowId: string,
+  runId?: string,
+): Promise<WorkflowExecutionDescription | undefined> =>
   client
-    .withDeadline(Date.now() + DEADLINE_MS, () => client.workflow.getHandle(workflowId).describe())
+    .withDeadline(Date.now() + DEADLINE_MS, () => client.workflow.getHandle(workflowId, runId).describe())
     .catch((error: unknown) => (error instanceof WorkflowNotFoundError ? undefined : Promise.reject(error)));
 
 /** The runs that resets have replaced on the way to this one. A reset also ends the run that its base continued as. */
@@ -84,11 +93,26 @@ async function applyStops(deps: Deps, { fleet, n }: RolloutName, { workflowId, i
 /** When a user cancelled the run's last wave. The run's own end cancels that wave too, but later. */
 async function findWaveCancel(client: Client, { lastChild, terminatedMs = 0 }: RunLog): Promise<number | undefined> {
   for (let id = lastChild?.run ?? null; lastChild !== undefined && id !== null;) {
+    await awaitBufferedEvents(client, lastChild.workflowId, id);
     const wave = await readRunLog(client, lastChild.workflowId, id);
     if (wave?.cancelledMs !== undefined) return wave.cancelledMs < terminatedMs ? wave.cancelledMs : undefined;
     id = wave?.continuedAs ?? null;
   }
   return undefined;
+}
+
+/**
+ * Events that arrive during a workflow task enter the history only when that task ends. If its worker is gone, it times
+ * out after 10 s.
+ */
+async function awaitBufferedEvents(client: Client, workflowId: string, runId: string): Promise<void> {
+  const readStartedMs = async (): Promise<number | undefined> => {
+    const task = (await describe(client, workflowId, runId))?.raw.pendingWorkflowTask;
+    return Number(task?.state) === TASK_STARTED ? optionalTsToMs(task?.startedTime) : undefined;
+  };
+  const startedMs = await readStartedMs();
+  if (startedMs === undefined) return;
+  while ((await readStartedMs()) === startedMs) await sleep(TASK_POLL_MS);
 }
 
 /** Whether the latest run of this workflow was cancelled. */

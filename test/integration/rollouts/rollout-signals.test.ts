@@ -406,6 +406,19 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
 
   const wave = () => world.client.workflow.getHandle(WORKFLOW_IDS.wave(world.fleet, 1, 0));
   const terminate = () => workflow().terminate();
+  /** As if a worker had died with the task. Temporal keeps the cancellation out of the history until it times out. */
+  async function cancelDuringTask() {
+    const { namespace } = world.client.options;
+    await wave().signal("refresh", {});
+    await eventually("the wave's task has started", async () => {
+      if ((await wave().describe()).raw.pendingWorkflowTask?.startedTime) return true;
+      const poll = () =>
+        world.client.workflowService.pollWorkflowTaskQueue({ namespace, taskQueue: { name: QUEUES.control } });
+      await world.client.withDeadline(Date.now() + 3_000, poll).catch(() => undefined);
+      return false;
+    });
+    await wave().cancel();
+  }
   test.each<[string, () => Promise<unknown>, () => Promise<unknown>, string, string]>([
     ["a pause survives a termination", () => world.signal("pause"), terminate, "paused", "pause"],
     ["a cancellation survives a termination", () => workflow().cancel(), terminate, "aborted", "abort"],
@@ -417,6 +430,7 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
       "pause",
     ],
     ["a wave's cancellation survives its rollout's termination", () => wave().cancel(), terminate, "paused", "pause"],
+    ["so does one that arrived during a lost workflow task", cancelDuringTask, terminate, "paused", "pause"],
     ["a wave's cancellation survives its rollout's reset", () => wave().cancel(), () => reset(), "paused", "pause"],
     ["a cancellation survives a reset", () => workflow().cancel(), () => reset(), "aborted", "abort"],
     [
