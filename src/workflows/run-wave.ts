@@ -108,9 +108,11 @@ async function recover(run: RolloutRun, workflowId: string, error: unknown): Pro
   if (cause instanceof ApplicationFailure && cause.type === WAVE_FAILED) return cause.details?.[0] as WaveResult;
   if (CancellationScope.current().consideredCancelled) throw error;
   if (!isCancellation(error) && !(cause instanceof TerminatedFailure)) throw error;
-  if (isCancellation(error) || (await wasCancelledFirst(workflowId))) await pauseCancelled(run, `wave ${workflowId}`);
+  if (isCancellation(error) || (await wasCancelledFirst(run, workflowId)))
+    await pauseCancelled(run, `wave ${workflowId}`);
   return { reason: "ending" };
 }
 
-const wasCancelledFirst = async (workflowId: string): Promise<boolean> =>
-  patched("lost-cancel") && brief.wasCancelled.executeWithOptions({ summary: "the wave was terminated" }, [workflowId]);
+const wasCancelledFirst = async ({ fleet, n }: RolloutRun, workflowId: string): Promise<boolean> =>
+  patched("lost-cancel") &&
+  brief.wasCancelled.executeWithOptions({ summary: "the wave was terminated" }, [workflowId, { fleet, n }]);

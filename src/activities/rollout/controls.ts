@@ -49,7 +49,7 @@ export function createControlActivities(deps: RolloutDeps) {
       return { applied, view: await loadRollout(deps, sent) };
     },
 
-    wasCancelled: (workflowId: string): Promise<boolean> => wasCancelled(client, workflowId),
+    wasCancelled: (workflowId: string, name: RolloutRef): Promise<boolean> => wasCancelled(deps, workflowId, name),
 
     /** Audits a signal with an unknown name as refused. */
     async refuseSignal({ originalRun, ...signal }: UnknownSignal & FromRun): Promise<void> {

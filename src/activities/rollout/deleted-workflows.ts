@@ -5,10 +5,11 @@
 import { isGrpcServiceError, type Client } from "@temporalio/client";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
-import { transaction } from "../../store/database.ts";
+import { transaction, type Db } from "../../store/database.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
+import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 import { markWorkflows, readWorkflowMark, unmarkWorkflow } from "../../store/rollout/workflow-marks.ts";
 import { applyEvent } from "../../store/rollout/write-lifecycle.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
@@ -17,7 +18,6 @@ type Deps = Pick<RolloutDeps, "pool" | "client" | "now">;
 
 /** gRPC's PERMISSION_DENIED and UNIMPLEMENTED. */
 const REFUSALS: ReadonlySet<number> = new Set([7, 12]);
-const REASON = "its workflow was deleted in Temporal, possibly with an unhandled stop signal";
 
 /** Call it while these workflows run. */
 export async function noteRunning(
@@ -27,22 +27,34 @@ export async function noteRunning(
   if (rollouts.length > 0) await markWorkflows(pool, rollouts, await readNamespaceId(client));
 }
 
-/** Call it when Temporal does not know the rollout's workflow. A rollback is not paused. */
+/** Call it when Temporal does not know the rollout's workflow. */
 export async function pauseIfDeleted({ pool, client, now }: Deps, name: RolloutName): Promise<void> {
   const mark = await readWorkflowMark(pool, name);
   if (mark === undefined || mark.namespaceId !== (await readNamespaceId(client))) return;
+  const reason = "its workflow was deleted in Temporal, possibly with an unhandled stop signal";
   await transaction(pool, (tx) =>
-    changeRollout(tx, name, now(), async (row) => {
-      const isMarked = (await unmarkWorkflow(tx, row)) && mark.run === row.run;
-      if (!isMarked || isFinalState(row.state) || row.ending !== null || row.holds.operator !== undefined) return false;
-      const operator = { at: now().toISOString(), by: "system", reason: REASON };
-      await applyEvent(tx, row, { is: "held", holds: { operator } }, now());
-      await notePaused(tx, row, REASON, now());
-      const entry = { principal: "system", action: "rollout.pause", object: `rollout/${row.fleet}/${row.n}` };
-      await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason: REASON } }, now());
-      return true;
-    }),
+    changeRollout(
+      tx,
+      name,
+      now(),
+      async (row) => (await unmarkWorkflow(tx, row)) && mark.run === row.run && pause(tx, row, reason, now()),
+    ),
   );
+}
+
+export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName): Promise<void> {
+  const reason = "the workflow of its wave was deleted in Temporal, possibly with an unhandled cancellation";
+  await transaction(pool, (tx) => changeRollout(tx, name, now(), (row) => pause(tx, row, reason, now())));
+}
+
+/** Returns whether it paused the rollout. A rollback is not paused. */
+async function pause(tx: Db, row: RolloutRow, reason: string, now: Date): Promise<boolean> {
+  if (isFinalState(row.state) || row.ending !== null || row.holds.operator !== undefined) return false;
+  await applyEvent(tx, row, { is: "held", holds: { operator: { at: now.toISOString(), by: "system", reason } } }, now);
+  await notePaused(tx, row, reason, now);
+  const entry = { principal: "system", action: "rollout.pause", object: `rollout/${row.fleet}/${row.n}` };
+  await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason } }, now);
+  return true;
 }
 
 /** An account that may not read the ID gets the name. The loss of Temporal's database then pauses rollouts too. */

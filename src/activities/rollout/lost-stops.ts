@@ -11,7 +11,7 @@ import { applyMessage } from "../../store/rollout/control-messages.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { workflowIdOf } from "../../temporal/messages.ts";
 import { tellChanged } from "../start-workflows.ts";
-import { pauseIfDeleted } from "./deleted-workflows.ts";
+import { pauseForDeletedWave, pauseIfDeleted } from "./deleted-workflows.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { readRunLog } from "./run-log.ts";
 
@@ -115,7 +115,9 @@ async function awaitBufferedEvents(client: Client, workflowId: string, runId: st
   while ((await readStartedMs()) === startedMs) await sleep(TASK_POLL_MS);
 }
 
-/** Whether the latest run of this workflow was cancelled. */
-export async function wasCancelled(client: Client, workflowId: string): Promise<boolean> {
-  return (await readRunLog(client, workflowId))?.cancelledMs !== undefined;
+/** Whether a terminated wave was cancelled first. If its history was deleted, the rollout is paused instead. */
+export async function wasCancelled(deps: Deps, workflowId: string, name: RolloutName): Promise<boolean> {
+  const log = await readRunLog(deps.client, workflowId);
+  if (log === undefined) await pauseForDeletedWave(deps, name);
+  return log?.cancelledMs !== undefined;
 }

@@ -457,17 +457,15 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     expect((await world.pool.query(forward, [world.fleet])).rowCount).toBe(1);
   });
 
-  async function deleteWorkflow() {
-    const { workflowId, runId } = await workflow().describe();
+  async function deleteWorkflow(handle = workflow()) {
+    const { workflowId, runId } = await handle.describe();
     const { namespace } = world.client.options;
     await world.client.workflowService.deleteWorkflowExecution({ namespace, workflowExecution: { workflowId, runId } });
     await eventually("its history is gone", () =>
-      workflow()
-        .describe()
-        .then(
-          () => false,
-          () => true,
-        ),
+      handle.describe().then(
+        () => false,
+        () => true,
+      ),
     );
   }
   const marks = async () =>
@@ -500,6 +498,18 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     expect([await offered(), (await world.rollout(1)).holds.operator?.by]).toEqual([1, "system"]);
     await world.control("resume");
     await world.state(1, "succeeded");
+  });
+
+  test("may have been deleted with a wave", async () => {
+    await startSilent();
+    await withoutWorker(async () => {
+      await wave().cancel();
+      await deleteWorkflow(wave());
+    });
+    await letHostsAnswer("a", "b");
+    await world.state(1, "paused");
+    await world.until("the first host has succeeded", async () => (await world.rollout(1)).counts.succeeded === 1);
+    expect(await offered()).toBe(1);
   });
 
   test("is not assumed after the loss of Temporal's database, so the rollout continues", async () => {
