@@ -7,6 +7,7 @@ import { isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
+import { remember } from "../../store/rollout/control-messages.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
@@ -42,9 +43,14 @@ export async function pauseIfDeleted({ pool, client, now }: Deps, name: RolloutN
   );
 }
 
-export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName): Promise<void> {
+/** A closed run is searched again by every worker, so its wave pauses the rollout only once. */
+export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName, closedRun?: string): Promise<void> {
   const reason = "the workflow of its wave was deleted in Temporal, possibly with an unhandled cancellation";
-  await transaction(pool, (tx) => changeRollout(tx, name, now(), (row) => pause(tx, row, reason, now())));
+  const key = `deleted-wave:${name.fleet}/${name.n}/${closedRun}`;
+  await transaction(pool, async (tx) => {
+    if (closedRun === undefined || (await remember(tx, key, "system", "rollout.pause", {}, now())))
+      await changeRollout(tx, name, now(), (row) => pause(tx, row, reason, now()));
+  });
 }
 
 /** Returns whether it paused the rollout. A rollback is not paused. */

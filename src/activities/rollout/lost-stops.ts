@@ -83,6 +83,7 @@ async function applyStops(deps: Deps, { fleet, n }: RolloutName, { workflowId, i
   }
   const sentMs = log.cancelledMs ?? (await findWaveCancel(client, log));
   if (sentMs === undefined) return;
+  if (sentMs === "deleted") return pauseForDeletedWave(deps, { fleet, n }, id);
   const isWave = log.cancelledMs === undefined;
   const control = isWave || n === 0 ? "pause" : "abort";
   const reason = `${isWave ? "the workflow of its wave" : "its workflow"} was cancelled in Temporal`;
@@ -91,12 +92,14 @@ async function applyStops(deps: Deps, { fleet, n }: RolloutName, { workflowId, i
 }
 
 /** When a user cancelled the run's last wave. The run's own end cancels that wave too, but later. */
-async function findWaveCancel(client: Client, { lastChild, terminatedMs = 0 }: RunLog): Promise<number | undefined> {
+async function findWaveCancel(client: Client, log: RunLog): Promise<number | "deleted" | undefined> {
+  const { lastChild, terminatedMs = 0 } = log;
   for (let id = lastChild?.run ?? null; lastChild !== undefined && id !== null;) {
     await awaitBufferedEvents(client, lastChild.workflowId, id);
     const wave = await readRunLog(client, lastChild.workflowId, id);
-    if (wave?.cancelledMs !== undefined) return wave.cancelledMs < terminatedMs ? wave.cancelledMs : undefined;
-    id = wave?.continuedAs ?? null;
+    if (wave === undefined) return lastChild.hasResult ? undefined : "deleted";
+    if (wave.cancelledMs !== undefined) return wave.cancelledMs < terminatedMs ? wave.cancelledMs : undefined;
+    id = wave.continuedAs;
   }
   return undefined;
 }

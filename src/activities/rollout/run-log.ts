@@ -43,7 +43,11 @@ function toRunLog({ events }: History): RunLog {
     if (cancel && !cancel.externalWorkflowExecution?.workflowId) log.cancelledMs = timeOf(event);
     if (event.workflowExecutionTerminatedEventAttributes) log.terminatedMs = timeOf(event);
     const child = event.childWorkflowExecutionStartedEventAttributes?.workflowExecution;
-    if (child) log.lastChild = { workflowId: child.workflowId ?? "", run: child.runId ?? "" };
+    if (child) log.lastChild = { workflowId: child.workflowId ?? "", run: child.runId ?? "", hasResult: false };
+    const result =
+      event.childWorkflowExecutionCompletedEventAttributes ?? event.childWorkflowExecutionFailedEventAttributes;
+    if (log.lastChild && result?.workflowExecution?.workflowId === log.lastChild.workflowId)
+      log.lastChild.hasResult = true;
     const updateId =
       event.workflowExecutionUpdateAdmittedEventAttributes?.request?.meta?.updateId ??
       event.workflowExecutionUpdateAcceptedEventAttributes?.protocolInstanceId;

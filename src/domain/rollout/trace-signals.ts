@@ -25,7 +25,8 @@ export type RunLog = {
   cancelledMs?: number;
   /** A reset also terminates the run that it replaces. */
   terminatedMs?: number;
-  lastChild?: { workflowId: string; run: string };
+  /** `hasResult`: it completed or failed, so it was neither cancelled nor deleted while it ran. */
+  lastChild?: { workflowId: string; run: string; hasResult: boolean };
   updates: Map<string, SentBetween>;
 };
 /** A history does not say when an update was sent, but only between which workflow tasks. */

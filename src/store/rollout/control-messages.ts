@@ -50,7 +50,7 @@ async function readAnswer(db: Db, key: string): Promise<Applied | undefined> {
 }
 
 /** False when the key is stored already. */
-async function remember(
+export async function remember(
   db: Db,
   key: string,
   principal: string,

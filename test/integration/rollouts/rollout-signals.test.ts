@@ -7,6 +7,7 @@ import { arrayFromPayloads, defaultPayloadConverter } from "@temporalio/common";
 import { mayHaveUnhandledSignal } from "../../../src/activities/rollout/unhandled-signals.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import { transaction } from "../../../src/store/database.ts";
+import { applyMessage } from "../../../src/store/rollout/control-messages.ts";
 import { createRolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
 import { QUEUES, WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -500,16 +501,53 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     await world.state(1, "succeeded");
   });
 
-  test("may have been deleted with a wave", async () => {
+  test.each<[string, () => Promise<unknown>]>([
+    ["runs on", async () => {}],
+    ["is terminated", terminate],
+    ["is reset", () => reset()],
+  ])("may have been deleted with a wave whose rollout %s", async (_what, lose) => {
     await startSilent();
     await withoutWorker(async () => {
       await wave().cancel();
       await deleteWorkflow(wave());
+      await lose();
     });
     await letHostsAnswer("a", "b");
     await world.state(1, "paused");
     await world.until("the first host has succeeded", async () => (await world.rollout(1)).counts.succeeded === 1);
     expect(await offered()).toBe(1);
+    await world.control("resume");
+    await world.state(1, "succeeded");
+  });
+
+  test("is assumed only once for a deleted wave", async () => {
+    await startSilent();
+    await withoutWorker(async () => {
+      await deleteWorkflow(wave());
+      await terminate();
+      const search = () => mayHaveUnhandledSignal({ ...world, now: () => new Date() }, { fleet: world.fleet, n });
+      await search();
+      expect(await isPaused()).toBe(true);
+      const resume = { control: "resume", key: "resume", principal: "ada", via: "signal" } as const;
+      await applyMessage(world.pool, { fleet: world.fleet, n, ...resume }, new Date());
+      await search();
+      expect(await isPaused()).toBe(false);
+    });
+  });
+
+  test("is not assumed for a wave that was deleted after it had ended", async () => {
+    await startRollout();
+    await send("approve");
+    await waitsAt(1);
+    await eventually("the rollout has the wave's result", async () =>
+      (await workflow().fetchHistory()).events?.some((it) => it.childWorkflowExecutionCompletedEventAttributes),
+    );
+    await withoutWorker(async () => {
+      await deleteWorkflow(wave());
+      await terminate();
+      await mayHaveUnhandledSignal({ ...world, now: () => new Date() }, { fleet: world.fleet, n });
+      expect(await isPaused()).toBe(false);
+    });
   });
 
   test("is not assumed after the loss of Temporal's database, so the rollout continues", async () => {
