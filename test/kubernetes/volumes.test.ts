@@ -29,7 +29,7 @@ const PRESET_CONFIG = {
   receivers: {
     file_log: {
       include: ["/var/log/pods/*/*/*.log"],
-      exclude: ["/var/log/pods/${env:OTEL_K8S_NAMESPACE}_${env:OTEL_K8S_POD_NAME}_*/*/*.log"],
+      exclude: ["/var/log/pods/${env:OTEL_K8S_NAMESPACE}_${env:K8S_OWN_PODS}_*/*/*.log"],
       include_file_path: true,
       start_at: "beginning",
       storage: "file_storage",

@@ -30,6 +30,11 @@
 .{{ include "myriarch.namespace" . }}.{{ .Values.clusterName }}
 {{- end }}
 
+{{/* A glob for the names of this pod and of the pods that it replaced on its node. */}}
+{{- define "myriarch.ownPods" -}}
+{{ if eq .Values.mode "daemonset" }}{{ include "myriarch.fullname" . }}-?????{{ else }}$(OTEL_K8S_POD_NAME){{ end }}
+{{- end }}
+
 {{- define "myriarch.selectorLabels" -}}
 app.kubernetes.io/name: {{ include "myriarch.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -13,6 +13,7 @@
 {{- with .Values.extraEnvs }}
 {{ toYaml . }}
 {{- end }}
+- { name: K8S_OWN_PODS, value: {{ include "myriarch.ownPods" . | quote }} }
 - { name: MYRIARCH_HOST_NAME, value: {{ include "myriarch.hostName" . | quote }} }
 {{- if eq .Values.versionSource "rollout" }}
 - { name: MYRIARCH_RUN_DIR, value: /var/lib/myriarch-run }

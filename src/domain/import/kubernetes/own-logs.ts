@@ -6,8 +6,8 @@ import { listAt } from "./manifests.ts";
 
 export type PodNames = { containers: string[]; workloads: string[] };
 
-/** The chart sets both variables. */
-export const OWN_LOGS = "/var/log/pods/${env:OTEL_K8S_NAMESPACE}_${env:OTEL_K8S_POD_NAME}_*/*/*.log";
+/** The chart sets both variables. The pattern also covers a replaced pod, whose log stays on the node for a while. */
+export const OWN_LOGS = "/var/log/pods/${env:OTEL_K8S_NAMESPACE}_${env:K8S_OWN_PODS}_*/*/*.log";
 
 /** The container names of upstream's chart and of the Operator, for an input without the workload. */
 const USUAL_CONTAINERS = ["opentelemetry-collector", "otc-container"];
