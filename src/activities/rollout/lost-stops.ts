@@ -91,7 +91,7 @@ async function applyStops(deps: Deps, { fleet, n }: RolloutName, { workflowId, i
   await applyMessage(pool, { fleet, n, control, ...sent }, now());
 }
 
-/** When a user cancelled the run's last wave. The run's own end cancels that wave too, but later. */
+/** When a user cancelled the run's last wave, unless it was deleted. The run's own end cancels it too, but later. */
 async function findWaveCancel(client: Client, log: RunLog): Promise<number | "deleted" | undefined> {
   const { lastChild, terminatedMs = 0 } = log;
   for (let id = lastChild?.run ?? null; lastChild !== undefined && id !== null;) {

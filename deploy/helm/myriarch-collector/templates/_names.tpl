@@ -30,9 +30,12 @@
 .{{ include "myriarch.namespace" . }}.{{ .Values.clusterName }}
 {{- end }}
 
-{{/* A glob for the names of this pod and of the pods that it replaced on its node. */}}
+{{/*
+A glob for the names of this pod and of the pods that it replaced on its node. Only the characters that Kubernetes
+generates match, so that the logs of another workload's pod, such as NAME-web-0, are not excluded.
+*/}}
 {{- define "myriarch.ownPods" -}}
-{{ if eq .Values.mode "daemonset" }}{{ include "myriarch.fullname" . }}-?????{{ else }}$(OTEL_K8S_POD_NAME){{ end }}
+{{ if eq .Values.mode "daemonset" }}{{ include "myriarch.fullname" . }}-{{ repeat 5 "[bcdfghjklmnpqrstvwxz2456789]" }}{{ else }}$(OTEL_K8S_POD_NAME){{ end }}
 {{- end }}
 
 {{- define "myriarch.selectorLabels" -}}
