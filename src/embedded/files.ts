@@ -6,7 +6,7 @@ import { stringify } from "yaml";
 
 /** Writes a file atomically. */
 export async function writeFileWhole(path: string, text: string, mode = 0o644): Promise<void> {
-  await mkdir(dirname(path), { recursive: true });
+  await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   await writeFile(`${path}.tmp`, text, { mode });
   await chmod(`${path}.tmp`, mode);
   await rename(`${path}.tmp`, path);

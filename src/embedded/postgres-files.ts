@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { makeFolder } from "../files/make-folder.ts";
 
 const run = promisify(execFile);
 
@@ -86,14 +87,13 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
     throw new Error(`PostgreSQL's account (uid ${account.uid}) cannot access its cluster in ${here}`);
   // Random: a data folder that is deleted and created again must not inherit the old cluster.
   const there = join(MOVED_ROOT, randomBytes(8).toString("hex"));
-  const first = await mkdir(there, { recursive: true });
-  for (const folder of [first ?? there, there]) await chmod(folder, 0o755);
+  await makeFolder(there, 0o755);
   if (!(await reaches(account, there)))
     throw new Error(
       `PostgreSQL's account (uid ${account.uid}) can access neither ${here} nor ${there}: set DATABASE_URL`,
     );
   await rm(here, { recursive: true, force: true });
-  await writeFile(pointer, `${there}\n`);
+  await writeFile(pointer, `${there}\n`, { mode: 0o644 });
   log(`PostgreSQL's account cannot access ${here}; its data is in ${there}`);
   return there;
 }

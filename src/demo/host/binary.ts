@@ -2,8 +2,9 @@
  * The demo collector binaries: one script per version and platform, generated from `collector.mjs`. Each has different
  * content, and none contains a path of the build machine.
  */
-import { mkdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { makeFolder } from "../../files/make-folder.ts";
 import { writeWhole } from "../signing/keys.ts";
 
 export const DEMO_DISTRIBUTION = "otelcol-contrib";
@@ -52,6 +53,6 @@ export async function knowsSet(collector: string): Promise<boolean> {
 /** Puts an executable binary at `path`, like a manual install: no archive, no marker. */
 export async function writeDemoBinary(path: string, version: string): Promise<void> {
   const demo = DEMO_VERSIONS.find((known) => known.version === version) ?? { version };
-  await mkdir(dirname(path), { recursive: true });
+  await makeFolder(dirname(path), 0o755);
   await writeWhole(path, await demoBinary(demo, runningPlatform()), 0o755);
 }

@@ -1,6 +1,6 @@
 /** Tests a demo host whose folder was created by an earlier version of the quickstart. */
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -61,6 +61,14 @@ describe("a demo host", () => {
     const { args, said } = await prepared();
     expect([args, said]).toEqual([[SET], []]);
     expect(complaintOf("0.160.0", args)).toBe("Error: cannot read the configuration: ENOENT\n");
+  });
+
+  it("repairs folders that an earlier start made writable for the group", async () => {
+    await prepared();
+    const folders = ["install", "install/versions"].map((name) => join(root, name));
+    for (const folder of folders) chmodSync(folder, 0o775);
+    await prepared();
+    expect(folders.map((folder) => statSync(folder).mode & 0o777)).toEqual([0o755, 0o755]);
   });
 
   it("with an old collector omits --set, leaves the binary unchanged, and prints a notice", async () => {

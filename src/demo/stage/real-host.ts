@@ -3,7 +3,7 @@
  * binary. It starts with a manually installed 0.160.0, which has no install marker and no artifact on the server. The
  * interop tests substitute the upstream supervisor and a collector written in Go.
  */
-import { mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseDocument } from "yaml";
@@ -112,6 +112,8 @@ export async function prepareRealHost(options: RealHostOptions) {
     storageDir: join(folder, "supervisor"),
   };
   await installByHand(paths.installDir, software);
+  // The updater refuses folders that the group can write to, as an earlier release made them under umask 0002.
+  for (const dir of [paths.installDir, join(paths.installDir, "versions")]) await chmod(dir, 0o755);
   for (const dir of [paths.stateDir, paths.storageDir]) await mkdir(dir, { recursive: true, mode: 0o700 });
   const token = (await readFile(options.enrollmentTokenFile, "utf8")).trim();
   const collectorArgs = await argsFor(software, paths.installDir, options);

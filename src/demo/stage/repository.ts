@@ -1,7 +1,7 @@
 /** The quickstart's Git remote: a local bare repository filled from `examples/quickstart`, and a clone to commit from. */
 import { cp, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { simpleGit, type SimpleGit } from "simple-git";
 import { parseDocument } from "yaml";
 import { failOnExitCode } from "../../git/local.ts";
@@ -42,7 +42,7 @@ export async function openDemoRepository(folder: string): Promise<DemoRepository
   }
   const head = (): Promise<string> => git("rev-parse", "HEAD");
   return {
-    url: `file://${bare}`,
+    url: pathToFileURL(bare).href,
     work,
     head,
     commit: async (message, edit) => {

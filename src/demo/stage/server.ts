@@ -1,5 +1,6 @@
 /** The server of the quickstart: its configuration, and its processes. */
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { logTail } from "../../embedded/child.ts";
 import { programPath, startProgram, untilLogged, type Program } from "../../embedded/program.ts";
 import { keptSecret, writeFileWhole, writeYaml } from "../../embedded/files.ts";
@@ -64,7 +65,7 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
       webhookSecretFile: options.webhookSecretFile,
     },
     artifacts: {
-      sourceBaseUrl: `file://${options.mirror}`,
+      sourceBaseUrl: pathToFileURL(options.mirror).href,
       trustedRootFile: options.trustedRootFile,
       stagingDir: join(folder, "staging"),
       // The depots stop right after the server, and the next start resumes replication.

@@ -240,7 +240,7 @@ export async function startHost(
     ...options,
   });
   const others = stage.hosts.filter((one) => one.name !== name);
-  stage.hosts.splice(0, Infinity, ...[...others, host].toSorted((a, b) => a.name.localeCompare(b.name)));
+  stage.hosts.splice(0, Infinity, ...[...others, host].toSorted((a, b) => a.name.localeCompare(b.name, "en")));
 }
 
 const startSimulator = (stage: Stage, more: readonly string[], signal: AbortSignal): Promise<Program> =>

@@ -3,6 +3,7 @@
  * two.
  */
 import { mkdir, open, rename, rmdir, symlink, unlink } from "node:fs/promises";
+import { undoUmask } from "../../files/make-folder.ts";
 import type { Perform } from "./effect.ts";
 
 export type NewFile = {
@@ -45,7 +46,10 @@ export const systemCalls: FileCalls = {
   rename,
   symlink: async (target, path) => await symlink(target, path),
   unlink,
-  mkdir: async (path, mode) => await mkdir(path, { mode }),
+  mkdir: async (path, mode) => {
+    await mkdir(path, { mode });
+    await undoUmask(path, mode); // the supervisor's account must reach its collector
+  },
   rmdir: async (path) => await rmdir(path),
   syncFolder,
 };

@@ -1,5 +1,6 @@
 /** Creates the updater's folders, and checks who can write to them and who can access the token file. */
-import { chmod, mkdir, stat } from "node:fs/promises";
+import { chmod, stat } from "node:fs/promises";
+import { makeFolder } from "../../files/make-folder.ts";
 
 /** A problem that the operator must fix before the updater can start. */
 export class CannotStart extends Error {
@@ -9,7 +10,7 @@ export class CannotStart extends Error {
 /** Creates a folder, or checks an existing one. Throws `CannotStart` if other accounts own it or can write to it. */
 export async function prepareFolder(path: string, mode: 0o700 | 0o755, inContainer = false): Promise<void> {
   try {
-    await mkdir(path, { recursive: true, mode });
+    await makeFolder(path, mode);
   } catch (error) {
     const advice = inContainer ? `; mount a volume that user ${process.getuid?.()} can write to` : "";
     throw new CannotStart(
