@@ -2,9 +2,9 @@
  * Inspects and stops other processes. A process is identified by its PID and start time, because PIDs are reused and
  * signal 0 succeeds on zombies.
  */
-import { execFileSync } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { listByPs } from "../files/ps.ts";
 
 export type ProcessInfo = { pid: number; /** Changes when the PID is reused. */ started: string; args: string[] };
 
@@ -13,7 +13,7 @@ const LINUX = process.platform === "linux";
 /** The process, or undefined when it is gone, a zombie, or hidden. `args` is its command line. */
 export function inspectProcess(pid: number): ProcessInfo | undefined {
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;
-  return LINUX ? inspectLinux(pid) : listByPs(["-p", String(pid)])[0];
+  return LINUX ? inspectLinux(pid) : listByPs(pid)[0];
 }
 
 /** Every visible process whose command line satisfies `fits`. */
@@ -22,7 +22,7 @@ export function findProcesses(fits: (args: string[]) => boolean): ProcessInfo[] 
     ? readdirSync("/proc")
         .filter((name) => /^\d+$/.test(name))
         .flatMap((name) => inspectLinux(Number(name)) ?? [])
-    : listByPs(["-ax"]);
+    : listByPs();
   return all.filter(({ args }) => fits(args));
 }
 
@@ -77,24 +77,4 @@ function inspectLinux(pid: number): ProcessInfo | undefined {
   const started = fields[19];
   if (fields[0] === "Z" || fields[0] === "X" || started === undefined) return undefined;
   return { pid, started, args: cmdline.split("\0").slice(0, -1) };
-}
-
-function listByPs(selection: string[]): ProcessInfo[] {
-  let text: string;
-  try {
-    text = execFileSync("ps", [...selection, "-o", "pid=,state=,lstart=,command="], {
-      encoding: "utf8",
-      env: { ...process.env, LC_ALL: "C" },
-    });
-  } catch (error) {
-    if ((error as { status?: number }).status === 1) return []; // no process matched
-    throw error;
-  }
-  return text.split("\n").flatMap((line) => {
-    const match = /^\s*(\d+)\s+(\S+)\s+(\w+ \w+\s+\d+ [\d:]+ \d+)\s+(.*)$/.exec(line);
-    const [, pid, state, started, command] = match ?? [];
-    if (pid === undefined || started === undefined || command === undefined || state?.startsWith("Z") === true)
-      return [];
-    return [{ pid: Number(pid), started, args: command.split(" ") }];
-  });
 }

@@ -95,7 +95,9 @@ export function placesOf({ launch, supervisorPid }: HostValues, file: string): s
   // On Windows, the service's working directory is unknown, and opening a UNC path would contact another machine.
   if (process.platform === "win32") return /^[A-Za-z]:[\\/]/.test(file) ? [file] : [];
   const path = resolve(launch.workingDirectory ?? ".", file);
-  return supervisorPid === undefined ? [path] : [path, `/proc/${supervisorPid}/root${path}`];
+  return supervisorPid === undefined || process.platform !== "linux"
+    ? [path]
+    : [path, `/proc/${supervisorPid}/root${path}`];
 }
 
 /** Whether the collector's account can read `path`. Undefined if that cannot be determined. */

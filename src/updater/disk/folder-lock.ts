@@ -22,7 +22,7 @@ const IS_WINDOWS = process.platform === "win32";
 const NO_SHARING = 0x1000_0000;
 const TRIES = 3;
 /** The longest path in `sockaddr_un`, without the NUL. Longer paths are silently truncated. */
-const SOCKET_PATH_BYTES = 107;
+const SOCKET_PATH_BYTES = process.platform === "linux" ? 107 : 103;
 
 /** Takes the lock. Throws `CannotStart` if another running updater holds it. */
 export async function lockFolder(folder: string, files: Files = systemFiles): Promise<Lock> {
@@ -180,7 +180,8 @@ async function answers(socket: string): Promise<boolean> {
 
 /** Shortens a socket path that is too long by going through its folder's file descriptor. */
 async function byShortPath<T>(socket: string, work: (address: string) => Promise<T>): Promise<T> {
-  if (Buffer.byteLength(socket) <= SOCKET_PATH_BYTES || process.platform !== "linux") return await work(socket);
+  if (Buffer.byteLength(socket) <= SOCKET_PATH_BYTES) return await work(socket);
+  if (process.platform !== "linux") throw new Error(`the socket path ${socket} is too long`);
   const folder = await open(dirname(socket));
   try {
     return await work(join("/proc/self/fd", String(folder.fd), basename(socket)));

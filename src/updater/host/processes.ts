@@ -3,11 +3,10 @@
  * collector keeps running and holds the ports. Leftovers are found by process tree and executable path. A pid counts
  * only together with its start time, because pids are reused.
  */
-import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import platformPath from "node:path";
-import { promisify } from "node:util";
 import { StepError } from "../../domain/updater/step-error.ts";
+import { listByPs } from "../../files/ps.ts";
 import { performDirectly, type Perform } from "../disk/effect.ts";
 import { systemClock, type Clock } from "../clock.ts";
 import { runProgram, type RunCommand } from "./run-program.ts";
@@ -25,7 +24,7 @@ export const runPlainly: RunCommand = async (file, args, timeoutMs) =>
 /** Every process that can be seen, except zombies and kernel threads. */
 export async function listProcesses(): Promise<HostProcess[]> {
   if (process.platform === "win32") return await listWindowsProcesses(runPlainly);
-  if (process.platform !== "linux") return await listByPs();
+  if (process.platform !== "linux") return listByPs().map((it) => ({ ...it, executable: it.args[0] ?? "" }));
   return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? (inspect(Number(name)) ?? []) : []));
 }
 
@@ -60,18 +59,6 @@ function executableOf(pid: number): string {
   } catch {
     return ""; // belongs to another account
   }
-}
-
-async function listByPs(): Promise<HostProcess[]> {
-  const { stdout } = await promisify(execFile)("ps", ["-axww", "-o", "pid=,ppid=,lstart=,command="]);
-  return stdout.split("\n").flatMap((line) => {
-    const match = /^\s*(\d+)\s+(\d+)\s+(\w+\s+\w+\s+\d+\s+[\d:]+\s+\d+)\s+(.*)$/.exec(line);
-    if (match === null) return [];
-    const args = (match[4] ?? "").split(" ");
-    return [
-      { pid: Number(match[1]), parent: Number(match[2]), started: match[3] ?? "", args, executable: args[0] ?? "" },
-    ];
-  });
 }
 
 /**
