@@ -15,7 +15,7 @@ const isConnected = ({ collector, updater }: HostAccount): boolean => collector.
 function tally(words: readonly string[], most = 6): string {
   const counts = new Map<string, number>();
   for (const word of words) counts.set(word, (counts.get(word) ?? 0) + 1);
-  const sorted = Array.from(counts).toSorted(([a, n], [b, m]) => m - n || a.localeCompare(b));
+  const sorted = Array.from(counts).toSorted(([a, n], [b, m]) => m - n || a.localeCompare(b, "en"));
   const shown = sorted.slice(0, most).map(([word, n]) => `${word}: ${n}`);
   if (sorted.length > most) shown.push(`${sorted.length - most} more`);
   return shown.length === 0 ? "none" : shown.join(", ");

@@ -53,7 +53,9 @@ function rowsOf({ components, pipelines, edges }: FlowGraph): Row[] {
   );
   return [
     ...drawn,
-    ...undrawn.map((it) => ({ ...it, label: `(${it.signal})` })).toSorted((a, b) => a.label.localeCompare(b.label)),
+    ...undrawn
+      .map((it) => ({ ...it, label: `(${it.signal})` }))
+      .toSorted((a, b) => a.label.localeCompare(b.label, "en")),
   ];
 }
 

@@ -3,7 +3,7 @@ import { DateTime } from "luxon";
 
 /** For example `2026-11-29 02:14:07 UTC`. */
 export const instantText = (ms: number): string =>
-  DateTime.fromMillis(ms, { zone: "utc" }).toFormat("yyyy-MM-dd HH:mm:ss 'UTC'");
+  DateTime.fromMillis(ms, { zone: "utc", locale: "en-US" }).toFormat("yyyy-MM-dd HH:mm:ss 'UTC'");
 
 const UNITS = [
   ["d", 86_400_000],

@@ -62,5 +62,7 @@ const changesOf = (stretches: readonly Stretch[]): Change[] =>
     return { fromMs: atMs + low, toMs: atMs + high, byMs: offsetMs - before, atMs };
   });
 
-const hourText = (clockMs: number): string => DateTime.fromMillis(clockMs, { zone: "utc" }).toFormat("HH:mm");
-const dayText = (clockMs: number): string => DateTime.fromMillis(clockMs, { zone: "utc" }).toFormat("yyyy-MM-dd");
+const hourText = (clockMs: number): string =>
+  DateTime.fromMillis(clockMs, { zone: "utc", locale: "en-US" }).toFormat("HH:mm");
+const dayText = (clockMs: number): string =>
+  DateTime.fromMillis(clockMs, { zone: "utc", locale: "en-US" }).toFormat("yyyy-MM-dd");

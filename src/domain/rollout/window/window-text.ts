@@ -103,7 +103,7 @@ const needText = ({ ms, hosts }: Need): string =>
 
 /** For example `2027-03-28 03:00+02:00 Europe/Berlin`. */
 const clockText = (ms: number, timezone: string): string =>
-  `${DateTime.fromMillis(ms, { zone: timezone }).toFormat("yyyy-MM-dd HH:mmZZ")} ${timezone}`;
+  `${DateTime.fromMillis(ms, { zone: timezone, locale: "en-US" }).toFormat("yyyy-MM-dd HH:mmZZ")} ${timezone}`;
 
 /** The time zone of the window that starts this span, or else of the one that ends it. */
 function zoneOf(windows: readonly Window[], { fromMs, toMs }: Span, nowMs: number): string {

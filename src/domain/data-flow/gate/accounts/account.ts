@@ -99,5 +99,5 @@ export function openFaults(earlier: readonly Fault[], steps: readonly Step[], po
     allowanceFor(policy, of, signal, [component]) >= drop;
   return [...kept, ...found]
     .filter(({ allowances }) => allowances.length === 0 || !allowances.every(isAllowed))
-    .toSorted((a, b) => a.evidence.localeCompare(b.evidence));
+    .toSorted((a, b) => a.evidence.localeCompare(b.evidence, "en"));
 }
