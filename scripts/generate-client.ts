@@ -10,7 +10,7 @@ import { copyFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cacheFolder } from "../src/embedded/tool-folders.ts";
+import { cacheFolder } from "../src/embedded/tool-folders.mjs";
 import { describeApi } from "./describe-api.ts";
 
 const TOOLS = fileURLToPath(new URL("client-tools/", import.meta.url));

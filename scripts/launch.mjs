@@ -34,13 +34,23 @@ const OTHER_PROGRAMS = {
 
 /** Programs that need the web UI to be built first. The quickstart builds it itself, while its services start. */
 const WITH_PAGES = ["myriarchd", "test", "bench"];
+const WITH_SERVICES = ["myriarchd", "test", "quickstart"];
 
 /** Runs the program, then exits with the same exit code or signal. */
 export async function launch(program, args) {
   if (Number(process.versions.node.split(".")[0]) < 20)
-    return fail(`Node ${process.version} is too old: Node 20 or newer is needed`);
+    return fail(`Node.js ${process.version} is too old. Install version 20 or later, for example with: nvm install 24`);
   // Only a clone has the lock file, because npm never packs it.
   return existsSync(join(ROOT, "package-lock.json")) ? launchInClone(program, args) : launchInstalled(program, args);
+}
+
+/** Prints everything that the machine lacks for this command. `folder` has the product's code. */
+async function hasPrerequisites(folder, program, args) {
+  if (!WITH_SERVICES.includes(program)) return true;
+  const { findMissing } = await import(`../${folder}/embedded/prerequisites.mjs`);
+  const missing = await findMissing(program, args);
+  for (const message of missing) fail(message);
+  return missing.length === 0;
 }
 
 /** Starts a program of the installed package, without writing below ROOT. */
@@ -48,6 +58,7 @@ async function launchInstalled(program, args) {
   const file = join(ROOT, "lib", "bin", `${program}.js`);
   if (!existsSync(file))
     return fail(`${file} is missing, because the package was packed or installed from Git with scripts turned off`);
+  if (!(await hasPrerequisites("lib", program, args))) return;
   const { isRecentNode, NODE_VERSION, nodePackage } = await import("./pinned-node.mjs");
   if (program === "myrctl" || isRecentNode(process.versions.node)) return import(pathToFileURL(file).href);
   const needs = `${program} needs Node.js ${NODE_VERSION} or later, and this is ${process.version}`;
@@ -66,6 +77,7 @@ async function launchInClone(program, args) {
   const { ensureWebBuilt } = await import("../src/embedded/web-build.mjs");
   const file = program === undefined ? undefined : fileOf(program);
   if (file === undefined || !existsSync(file)) return fail(usage(program));
+  if (!(await hasPrerequisites("src", program, args))) return;
   try {
     await ensureInstalled(ROOT);
   } catch (error) {

@@ -1,10 +1,11 @@
 /** Installs programs from conda-forge with micromamba, once per machine and account. */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { chmod, mkdir, readdir, readFile, realpath, rm, stat, symlink, writeFile } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { readdir, readFile, realpath, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { cacheFolder, findOnPath } from "./tool-folders.ts";
+import { makeFolder } from "../files/make-folder.ts";
+import { condaLink, findOnPath } from "./tool-folders.mjs";
 import { lock } from "./lock-file.mjs";
 
 const run = promisify(execFile);
@@ -14,11 +15,6 @@ export type InstallContext = { log: (line: string) => void; env: NodeJS.ProcessE
 /** Without network access, micromamba retries for a long time. Do not make every start wait for that. */
 const RETRY_AFTER_MS = 24 * 3_600_000;
 const INSTALL_MS = 15 * 60_000;
-const ROOT_CACHE = "/var/cache/myriarch";
-
-/** Root runs PostgreSQL under another account, which cannot enter root's home. */
-const toolsFolder = (env: NodeJS.ProcessEnv): string =>
-  join(process.getuid?.() === 0 && !env["MYRIARCH_CACHE"] ? ROOT_CACHE : cacheFolder(env), "tools");
 
 /** The `bin` folder of `name=version`. Undefined without micromamba, or if the installation fails. */
 export async function ensureCondaPackage(
@@ -26,14 +22,14 @@ export async function ensureCondaPackage(
   version: string,
   { log, env, signal }: InstallContext,
 ): Promise<string | undefined> {
-  const tools = toolsFolder(env);
-  const link = join(tools, `conda-${name}-${version}`);
+  const link = condaLink(name, version, env);
+  const tools = dirname(link);
   const bin = async (): Promise<string> => join(await realpath(link), "bin");
   if (existsSync(link)) return await bin();
   const [micromamba] = findOnPath("micromamba", env);
   if (micromamba === undefined) return undefined;
   try {
-    await makeEnterable(tools);
+    await makeFolder(tools, 0o755);
     // One lock for all packages, because they share micromamba's package cache.
     const held = await lock(join(tools, "conda.lock"), `installing ${name}`);
     try {
@@ -65,7 +61,7 @@ async function install(micromamba: string, spec: string, link: string, context: 
   try {
     const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "-c", "conda-forge", spec];
     await run(micromamba, args, { env, signal, timeout: INSTALL_MS, maxBuffer: 16 * 1024 ** 2 });
-    await run("chmod", ["-R", "a+rX", prefix]);
+    await run("chmod", ["-R", "a+rX,go-w", prefix]);
   } catch (error) {
     await rm(prefix, { recursive: true, force: true });
     signal?.throwIfAborted();
@@ -81,10 +77,4 @@ async function removeIncomplete(link: string): Promise<void> {
   const tools = join(link, "..");
   for (const name of await readdir(tools))
     if (`${name}.`.startsWith(`${basename(link)}.`)) await rm(join(tools, name), { recursive: true, force: true });
-}
-
-/** Creates the folder and its parent with mode 0755 regardless of the umask, so that other accounts can enter them. */
-async function makeEnterable(tools: string): Promise<void> {
-  for (const folder of [join(tools, ".."), tools])
-    if ((await mkdir(folder, { recursive: true })) !== undefined) await chmod(folder, 0o755);
 }

@@ -1,7 +1,6 @@
 /** `integrity` is as in a lock file. `only` names the files to unpack; the default is all. */
 export type PinnedPackage = { name: string; version: string; integrity: string; only?: readonly string[] };
 
-export function cacheFolder(env?: NodeJS.ProcessEnv): string;
 export function ensureNpmPackage(
   pin: PinnedPackage,
   log: (line: string) => void,

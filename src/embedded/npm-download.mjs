@@ -7,9 +7,9 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rename, rm } from "node:fs/promises";
-import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { cacheFolder } from "./tool-folders.mjs";
 
 const run = promisify(execFile);
 
@@ -17,17 +17,11 @@ const run = promisify(execFile);
 export const npmCommand = (args) =>
   process.platform === "win32" ? ["cmd.exe", ["/d", "/c", "npm", ...args]] : ["npm", args];
 
-/** Downloaded programs, shared by all clones and installs of one user. The folder contains no data or secrets. */
-export function cacheFolder(env = process.env) {
-  if (env["MYRIARCH_CACHE"]) return env["MYRIARCH_CACHE"];
-  return join(env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "myriarch");
-}
-
 /** The folder of the unpacked package. It appears complete or not at all, and only if the tarball has the pinned hash. */
 export async function ensureNpmPackage({ name, version, integrity, only = [] }, log, env = process.env) {
   const folder = resolve(cacheFolder(env), "tools", `${name.replace("@", "").replace("/", "-")}-${version}`);
   if (existsSync(folder)) return folder;
-  await mkdir(dirname(folder), { recursive: true });
+  await mkdir(dirname(folder), { recursive: true, mode: 0o755 });
   const work = await mkdtemp(`${folder}.tmp-`);
   try {
     log(`downloading ${name} ${version} (npm package, pinned by hash) to ${folder} …`);

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { ensureCondaPackage, type InstallContext } from "./conda.ts";
 import type { PostgresHome } from "./postgres-files.ts";
 import { ensurePostgresPackage } from "./postgres-package.ts";
-import { findOnPath } from "./tool-folders.ts";
+import { findOnPath } from "./tool-folders.mjs";
 
 const run = promisify(execFile);
 
@@ -96,7 +96,7 @@ async function copyPrograms(home: string, { log, env }: InstallContext): Promise
     await rm(tmp, { recursive: true, force: true });
     await cp(join(from, "native"), tmp, { recursive: true, verbatimSymlinks: true });
     await makeLinks(tmp);
-    await run("chmod", ["-R", "u+w,a+rX", tmp]);
+    await run("chmod", ["-R", "u=rwX,go=rX", tmp]);
     await rename(tmp, target);
   }
   return join(target, "bin");

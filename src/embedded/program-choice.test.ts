@@ -14,7 +14,11 @@ let env: NodeJS.ProcessEnv;
 const log = (): void => undefined;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-choice-"));
-  env = { PATH: join(folder, "bin"), MYRIARCH_CACHE: join(folder, "cache") };
+  env = {
+    PATH: join(folder, "bin"),
+    MYRIARCH_CACHE: join(folder, "cache"),
+    MYRIARCH_TEMPORAL_MIRROR: "file:///no/mirror",
+  };
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
@@ -32,7 +36,7 @@ async function postgresIn(bin: string, version: string): Promise<void> {
 const micromamba = (exitCode = 0) =>
   script(
     "bin/micromamba",
-    `echo "$*" >> ${folder}/calls; mkdir "$5"; cp -R ${folder}/conda "$5/bin"; exit ${exitCode}`,
+    `echo "$*" >> "${folder}/calls"; mkdir "$5"; cp -R "${folder}/conda" "$5/bin"; exit ${exitCode}`,
   );
 const calls = async (): Promise<string[]> =>
   (await readFile(join(folder, "calls"), "utf8").catch(() => "")).split("\n").slice(0, -1);
@@ -62,6 +66,22 @@ test("a Temporal database whose version cannot be installed is not opened with a
   await temporalIn("bin", "1.40.1");
   await expect(ensureTemporal(log, env, undefined, temporalVersion("1.31.0"))).rejects.toThrow("1.31");
 });
+
+test("an old Temporal on PATH is used only for its own database, or if no other can be installed", async () => {
+  await temporalIn("bin", "1.9.0");
+  expect((await ensureTemporal(log, env)).source).toBe("PATH");
+  await Promise.all([temporalIn("conda", "1.31.0"), micromamba()]);
+  expect((await ensureTemporal(log, env)).source).toBe("conda-forge");
+  expect((await ensureTemporal(log, env, undefined, temporalVersion("1.9.0"))).source).toBe("PATH");
+});
+
+test.each(["exit 126", "echo another program"])(
+  "a command on PATH that is not Temporal is passed over: %s",
+  async (body) => {
+    await Promise.all([script("bin/temporal", body), temporalIn("conda", "1.31.0"), micromamba()]);
+    expect((await ensureTemporal(log, env)).source).toBe("conda-forge");
+  },
+);
 
 test("concurrent and later starts share one installation from conda-forge", async () => {
   await Promise.all([temporalIn("conda", "1.31.0"), micromamba()]);

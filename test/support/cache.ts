@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { lock } from "../../src/embedded/lock-file.mjs";
-import { cacheFolder } from "../../src/embedded/tool-folders.ts";
+import { cacheFolder } from "../../src/embedded/tool-folders.mjs";
 
 /**
  * The path of the file or folder that `make` writes at the path it is given. `recipe` is everything that decides its

@@ -26,7 +26,7 @@ import { verifyRelease } from "../../verify/verify-release.ts";
 import type { Context } from "../command.ts";
 import { CannotRun } from "../repo/revision.ts";
 import { UsageError } from "../usage-error.ts";
-import { download, exists, MissingFile } from "./download.ts";
+import { download, exists, MissingFile } from "../../net/download.ts";
 import type { FetchOptions, Release } from "./options.ts";
 
 type Signer =

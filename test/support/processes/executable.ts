@@ -5,7 +5,7 @@ import { constants, copyFile, mkdir, readdir, rm, stat, utimes } from "node:fs/p
 import { join, relative } from "node:path";
 import { buildExecutable } from "../../../scripts/build-executable.ts";
 import { ROOT } from "../../../scripts/packaging/bundle.ts";
-import { cacheFolder } from "../../../src/embedded/tool-folders.ts";
+import { cacheFolder } from "../../../src/embedded/tool-folders.mjs";
 import { cached } from "../cache.ts";
 import { FAULTY_UPDATER, type UpdaterPrograms } from "./updater-scripts.ts";
 

@@ -8,7 +8,7 @@ import { mkdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { cacheFolder } from "../../../src/embedded/tool-folders.ts";
+import { cacheFolder } from "../../../src/embedded/tool-folders.mjs";
 
 const run = promisify(execFile);
 const INSTALL_MS = 300_000;

@@ -1,11 +1,18 @@
 /** Reads a release's file from an http, https or file URL. */
 import { createReadStream } from "node:fs";
-import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
-import { createFetch } from "../../net/fetch.ts";
+import { createFetch } from "./fetch.ts";
 
 const MAX_REDIRECTS = 5;
+const IDLE_MS = 60_000;
 
-type Caller = { env: NodeJS.ProcessEnv; signal: AbortSignal };
+type Caller = {
+  env: NodeJS.ProcessEnv;
+  signal: AbortSignal;
+  /** The longest wait for the next bytes. */
+  idleMs?: number;
+  /** Further trusted CAs, in PEM. */
+  extraCa?: string | undefined;
+};
 
 /** The source does not have the file. Object stores answer 403 for that. */
 export class MissingFile extends Error {}
@@ -24,12 +31,16 @@ export async function exists(url: string, caller: Caller): Promise<boolean | und
 }
 
 /** Throws if the file is larger than `maxBytes`, or if the download stalls. */
-export async function* download(url: string, maxBytes: number, { env, signal }: Caller): AsyncGenerator<Uint8Array> {
+export async function* download(url: string, maxBytes: number, caller: Caller): AsyncGenerator<Uint8Array> {
+  const { signal, idleMs = IDLE_MS } = caller;
   const stalled = new AbortController();
-  const timer = setTimeout(() => stalled.abort(), CONTRACT_DEFAULTS.idleTimeoutMs);
+  const timer = setTimeout(() => stalled.abort(), idleMs);
   try {
     let bytes = 0;
-    for await (const chunk of await open(new URL(url), { env, signal: AbortSignal.any([signal, stalled.signal]) })) {
+    for await (const chunk of await open(new URL(url), {
+      ...caller,
+      signal: AbortSignal.any([signal, stalled.signal]),
+    })) {
       timer.refresh();
       if ((bytes += chunk.byteLength) > maxBytes) throw new Error(`it is larger than ${maxBytes} bytes`);
       yield chunk;
@@ -43,10 +54,10 @@ export async function* download(url: string, maxBytes: number, { env, signal }: 
   }
 }
 
-async function open(first: URL, { env, signal }: Caller): Promise<AsyncIterable<Uint8Array>> {
+async function open(first: URL, { env, signal, extraCa }: Caller): Promise<AsyncIterable<Uint8Array>> {
   if (first.protocol === "file:") return createReadStream(first, { signal });
   for (let url = first, redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const { ok, status, body, headers } = await createFetch(url, undefined, env)(url, { signal, redirect: "manual" });
+    const { ok, status, body, headers } = await createFetch(url, extraCa, env)(url, { signal, redirect: "manual" });
     if (ok && body !== null) return body;
     await body?.cancel();
     const location = headers.get("location");
