@@ -7,11 +7,16 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { signalProcess } from "../src/embedded/processes.ts";
+import { isPinnedNode, NODE_VERSION, nodePackage } from "./pinned-node.mjs";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const FILES = [
   "scripts/launch.mjs",
   "scripts/install.mjs",
+  "scripts/pinned-node.mjs",
+  "src/embedded/tool-folders.mjs",
+  "src/embedded/prerequisites.mjs",
+  "src/embedded/temporal-pins.mjs",
   "src/embedded/web-build.mjs",
   "scripts/bin/myrctl.mjs",
   "src/embedded/lock-file.mjs",
@@ -66,7 +71,7 @@ echo "$PWD $*" >> npm-calls
 while [ -e hold ]; do sleep 0.02; done
 rm -rf node_modules; mkdir -p node_modules/.bin node_modules/node
 echo '{"version":"${process.versions.node}"}' > node_modules/node/package.json
-ln -s ${process.execPath} node_modules/.bin/node`;
+ln -s "${process.execPath}" node_modules/.bin/node`;
 
 const writeLock = (revision: string) =>
   writeFile(
@@ -80,8 +85,13 @@ async function fakeNpm(script: string): Promise<void> {
   await chmod(join(clone, "fake", "npm"), 0o755);
 }
 
-function launch(args: string[], { file = "scripts/launch.mjs", cwd = clone, detached = false } = {}) {
-  const env = { ...process.env, PATH: `${join(clone, "fake")}:/usr/bin:/bin` };
+function launch(args: string[], { file = "scripts/launch.mjs", cwd = clone, detached = false, more = {} } = {}) {
+  const env = {
+    ...process.env,
+    PATH: `${join(clone, "fake")}:/usr/bin:/bin`,
+    MYRIARCH_CACHE: join(clone, "cache"),
+    ...more,
+  };
   const child = spawn(MACHINE_NODE, [join(clone, file), ...args], { cwd, env, detached });
   started.push(child);
   const said = { out: "", err: "" };
@@ -108,7 +118,7 @@ describe("installing", () => {
     expect(first).toMatchObject({ code: 0, err: expect.stringContaining("npm ci") });
     expect(JSON.parse(first.out)).toMatchObject({ node: process.version, args: ["agents", "list"] });
     expect(await readFile(join(clone, "npm-calls"), "utf8")).toBe(
-      `${clone} ci --no-audit --no-fund --loglevel=error\n`,
+      `${clone} ci --include=dev --include=optional --engine-strict=false --no-audit --no-fund --loglevel=error\n`,
     );
     expect(await run(["myrctl"])).toMatchObject({ code: 0, err: "" });
     expect(await npmCalls()).toBe(1);
@@ -137,7 +147,6 @@ describe("installing", () => {
 
   test.each([
     ["the lock file changed to other versions", 2, () => writeOtherLock()],
-    ["the pinned Node is gone", 2, () => rm(join(clone, "node_modules", ".bin", "node"))],
     ["the packages are gone", 2, () => rm(join(clone, "node_modules"), { recursive: true })],
     ["the lock file changed and the tree fits it", 1, () => writeLock("2")],
     ["nothing changed", 1, () => Promise.resolve()],
@@ -163,14 +172,40 @@ describe("installing", () => {
     expect(existsSync(join(clone, "node_modules", ".myriarch-stamp"))).toBe(true);
   });
 
-  test("disabled install scripts are reported in one line, and no stamp is written", async () => {
-    await fakeNpm(
-      `mkdir -p node_modules/node; echo '{"version":"${process.versions.node}"}' > node_modules/node/package.json`,
-    );
-    const { code, err } = await run(["myrctl"]);
-    expect(code).toBe(1);
-    expect(err.trim().split("\n").at(-1)).toMatch(/^myriarch: Node .* --ignore-scripts=false/);
+  const WITHOUT_NODE = `${INSTALL}; rm node_modules/.bin/node`;
+  test.each([
+    ["is missing, as without install scripts,", WITHOUT_NODE],
+    [
+      "has another hash",
+      `${WITHOUT_NODE}; printf '#!/bin/sh\\ntouch "$0.ran"' > node_modules/.bin/node; chmod +x node_modules/.bin/node`,
+    ],
+  ])("a Node.js that %s is replaced with the pinned one, and never runs", async (_, install) => {
+    const downloaded = join(clone, "cache", "tools", `${nodePackage()?.name}-${NODE_VERSION}`, "bin");
+    await mkdir(downloaded, { recursive: true });
+    await symlink(process.execPath, join(downloaded, "node"));
+    await fakeNpm(install);
+    expect(await run(["myrctl"])).toMatchObject({ code: 0 });
+    const node = join(clone, "node_modules", ".bin", "node");
+    expect([isPinnedNode(node), existsSync(`${node}.ran`)]).toEqual([true, false]);
+  });
+
+  test("a failed download of Node.js is reported, and no stamp is written", async () => {
+    await fakeNpm(`[ "$1" = ci ] || { echo E404 >&2; exit 1; }; ${WITHOUT_NODE}`);
+    expect(await run(["myrctl"])).toMatchObject({ code: 1, err: expect.stringContaining("E404") });
     expect(existsSync(join(clone, "node_modules", ".myriarch-stamp"))).toBe(false);
+  });
+
+  test("everything that is missing is named before anything is installed", async () => {
+    await writeFile(join(clone, "scripts", "test.ts"), REPORT);
+    const more = {
+      PATH: join(clone, "fake"),
+      MYRIARCH_TEMPORAL_MIRROR: "file:///no/mirror",
+      MYRIARCH_TEMPORAL_BIN: "",
+      MYRIARCH_TEMPORAL_TEST_BIN: "",
+    };
+    const { code, err } = await run(["test"], { more });
+    expect([code, await npmCalls()]).toEqual([1, 0]);
+    expect(err).toMatch(/Git[^]*MYRIARCH_TEMPORAL_BIN=[^]*MYRIARCH_TEMPORAL_TEST_BIN=/);
   });
 
   test("a failed npm ci makes the launcher exit with 1 and a one-line error", async () => {

@@ -7,6 +7,7 @@ import { publicTrustedRoot } from "../../src/verify/public-root.ts";
 import { buildExecutable } from "../build-executable.ts";
 import { fillInstallation, SERVER_PROGRAMS } from "./installation.ts";
 import { licensesOf } from "./licenses.ts";
+import { ownNode } from "./target-node.ts";
 
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 export const UNITS = "usr/lib/systemd/system";
@@ -52,7 +53,7 @@ export async function fillUpdater(tree: string, build = buildExecutable, machine
 export async function fillServer(tree: string): Promise<void> {
   const [home, doc] = [join(tree, "usr/lib/myriarch"), join(tree, "usr/share/doc/myriarch-server")];
   const packages = await fillInstallation(home);
-  cpSync(process.execPath, join(home, "node"));
+  cpSync(ownNode(), join(home, "node"));
   for (const name of SERVER_PROGRAMS) put(join(tree, "usr/bin", name), launcher(name), 0o755);
   for (const [name, path] of Object.entries(SERVER_FILES)) copy(`deploy/debian/server/${name}`, join(tree, path));
   copy("docs", doc);

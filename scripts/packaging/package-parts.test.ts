@@ -3,10 +3,12 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { isRecentNode, NODE_VERSION } from "../pinned-node.mjs";
+import { TEMPORAL } from "../../src/embedded/temporal-pins.mjs";
+import { isPinnedNode, isRecentNode, NODE_VERSION, nodePackage } from "../pinned-node.mjs";
 import { unexpectedLines } from "./inject.ts";
 import { addImageCommands, SERVER_PROGRAMS } from "./installation.ts";
 import { toJavaScript } from "./lib-contents.ts";
+import { TARGETS } from "./target-node.ts";
 
 test.each([
   ['import { a } from "./a.ts";', 'import { a } from "./a.js";'],
@@ -33,6 +35,12 @@ test("an install uses the Node.js that a clone is tested with, or a later one", 
   expect(JSON.parse(lock)).toMatchObject({ packages: { "node_modules/node": { version: NODE_VERSION } } });
   const versions = ["20.99.0", "22.99.0", "24.3.0", NODE_VERSION, "24.100.0", "100.0.0"];
   expect(versions.filter(isRecentNode)).toEqual(versions.slice(3));
+});
+
+test("every platform has a pinned Node.js, and the tests run on it", () => {
+  const platforms = [...Object.keys(TEMPORAL.platforms), ...TARGETS];
+  expect(platforms.filter((platform) => nodePackage(platform) === undefined)).toEqual([]);
+  expect([process.execPath, "/bin/sh"].map(isPinnedNode)).toEqual([true, false]);
 });
 
 test("a global install from a Git URL is refused with the commands that work; npm ci builds nothing", () => {
