@@ -11,6 +11,7 @@ import type { Plugin } from "esbuild";
 import { ownVersion, starterFiles } from "../src/cli/own-files.ts";
 import { bundle, ROOT } from "./packaging/bundle.ts";
 import { packageLicenses } from "./packaging/licenses.ts";
+import { normalizeModes } from "./packaging/modes.ts";
 
 const PARTS = join(ROOT, "scripts/packaging/myrctl");
 /** Bundled CommonJS packages load Node's modules with `require`. */
@@ -58,6 +59,7 @@ export async function buildMyrctl(folder: string): Promise<{ file: string; tarba
     };
     await writeFile(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));
     await bundleMyrctl(join(work, "myrctl.mjs"));
+    normalizeModes(work);
     await promisify(execFile)("npm", ["pack", "--pack-destination", resolve(folder)], { cwd: work });
     const file = join(folder, "myrctl.mjs");
     await copyFile(join(work, "myrctl.mjs"), file);

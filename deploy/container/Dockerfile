@@ -24,11 +24,11 @@ RUN node scripts/build-executable.ts /out && rm /out/*.sha256 && mv /out/myriarc
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/* \
   && useradd --uid 10001 --user-group --no-create-home --shell /usr/sbin/nologin otel \
-  && install -d -o otel -g otel -m 0755 /var/lib/myriarch
+  && install -d -o otel -g otel -m 0755 /var/lib/myriarch && install -d -m 0755 /etc/myriarch
 COPY --from=updater --chmod=755 /myriarch-updater /usr/local/bin/myriarch-updater
 COPY --from=supervisor --chmod=755 /usr/local/bin/opampsupervisor /usr/local/bin/opampsupervisor
 COPY --from=collector --chmod=755 /otelcol-contrib /usr/share/myriarch/image/otelcol-contrib
-COPY deploy/container/updater.yaml deploy/container/supervisor.yaml deploy/container/base.yaml /etc/myriarch/
+COPY --chmod=644 deploy/container/updater.yaml deploy/container/supervisor.yaml deploy/container/base.yaml /etc/myriarch/
 # As in the systemd unit: without these, an update leaves 25 MiB that are never released.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=16384
 USER 10001:10001

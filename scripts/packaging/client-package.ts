@@ -4,6 +4,7 @@ import { copyFile, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/prom
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { ROOT } from "./bundle.ts";
+import { normalizeModes } from "./modes.ts";
 
 const run = promisify(execFile);
 
@@ -53,6 +54,7 @@ export async function buildClientPackage(folder: string): Promise<string> {
     await writeFile(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));
     await copyFile(join(ROOT, "LICENSE"), join(work, "LICENSE"));
     await compile(join(work, "lib"));
+    normalizeModes(work);
     await run("npm", ["pack", "--pack-destination", work], { cwd: work });
     const tarball = join(folder, `${name}-client-${version}.tgz`);
     await rename(join(work, `${name}-${version}.tgz`), tarball);

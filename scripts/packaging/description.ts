@@ -1,10 +1,9 @@
 /** The one description of each system package. The .deb and the .rpm are both made from it. */
-import { execFile } from "node:child_process";
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import { promisify } from "node:util";
 import type { BuildExecutable } from "../build-executable.ts";
 import { fillServer, fillUpdater, ROOT, UNITS, type Machine } from "./deb-contents.ts";
+import { normalizeModes } from "./modes.ts";
 
 const PACKAGES = {
   updater: { fill: fillUpdater, closed: ["var/lib/myriarch-updater"] },
@@ -44,8 +43,7 @@ export async function buildPackage(
   try {
     const tree = join(work, "tree");
     await PACKAGES[part].fill(tree, build, machine);
-    // Normalize the file modes, so that they do not depend on the umask of the build or the clone.
-    await promisify(execFile)("chmod", ["-R", "u=rwX,go=rX,a-s", tree]);
+    normalizeModes(tree);
     for (const path of PACKAGES[part].closed) await chmod(join(tree, path), 0o700);
     const packed = await pack(await describe(part, tree), work);
     await rename(packed, join(folder, basename(packed)));
