@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import { MACHINE_SIZE } from "./scripts/testing/machine-size.ts";
 import { LongestFirst } from "./test/support/setup/longest-first.ts";
 
 // Compilation is half the startup time of the programs that tests spawn, so they all inherit this cache.
@@ -21,7 +22,10 @@ const NO_PROXY = "test/support/setup/no-proxy.ts";
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    setupFiles: ["name-file", "measure-cpu", "own-contexts", "stalls"].map((name) => `test/support/setup/${name}.ts`),
+    setupFiles: ["name-file", "measure-cpu", "own-contexts", "stalls", "hold-output"].map(
+      (name) => `test/support/setup/${name}.ts`,
+    ),
+    silent: process.env["MYRIARCH_TEST_LOGS"] ? false : "passed-only",
     // The default of one second would make tests fail on a slow machine.
     expect: { poll: { timeout: 90_000 } },
     projects: [
@@ -38,7 +42,7 @@ export default defineConfig({
           ],
           setupFiles: ["test/support/setup/chance.ts", NO_PROXY],
           testTimeout: 120_000, // only for hangs; generous because other tiers share the cores
-          maxWorkers: "100%", // the default, cores minus one, leaves one worker on two cores
+          maxWorkers: MACHINE_SIZE.workers.unit,
         },
       },
       {
@@ -62,7 +66,7 @@ export default defineConfig({
           globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
           testTimeout: 240_000,
           hookTimeout: 300_000,
-          maxWorkers: 4, // each file starts its own servers, and waits for them about half the time
+          maxWorkers: MACHINE_SIZE.workers.integration,
           maxConcurrency: 3,
         },
       },

@@ -8,10 +8,14 @@
 import { spawnSync } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ensureTemporal, ensureTemporalTestServer } from "../src/embedded/temporal-program.ts";
 import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
 import { addCounts, countLine, NONE, recordCounts } from "./testing/counts.ts";
+import { NODE_WARNING } from "./testing/failures.ts";
 import { areCoresIdle } from "./testing/idle-cores.ts";
+import { MACHINE_SIZE } from "./testing/machine-size.ts";
 import { suitesLeftOut } from "./testing/outside-data.ts";
+import { progressLine, type Progress } from "./testing/progress.ts";
 import { missingOf } from "./testing/requirements.ts";
 import { resultTable, type TierRow } from "./testing/result-table.ts";
 import { ROOT, runTier, type TierResult } from "./testing/run-tier.ts";
@@ -24,11 +28,15 @@ const GRACE_MS = 20_000;
 /** A tier that hangs must not use up the time in which CI could still report the others. */
 const TIER_LIMIT_MINUTES = process.env["CI"] === "true" ? 60 : 180;
 const ROTATION_SECONDS = 60 * Number(process.env["MYRIARCH_ROTATION_MINUTES"] ?? 0);
+const PROGRESS_MS = process.env["CI"] === "true" ? 60_000 : 10_000;
 const TIMES_FOLDER = join("build", "test-times");
 
 const [names, vitestArgs] = splitAtDashes(process.argv.slice(2));
 const tiers = resolveTiers(names.length > 0 ? names : ["default"]);
 const isFiltered = vitestArgs.length > 0;
+/** The live output of several tiers would overwrite each other, so they print only their progress and their failures. */
+const isQuiet = tiers.length > 1;
+if (names.length === 0) await downloadPrograms();
 const interrupted = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => interrupted.abort(signal));
 
@@ -37,6 +45,11 @@ const results = new Map<Named, TierResult & { seconds: number }>();
 const running = new Map<Named, Promise<unknown>>();
 const waiting = new Set(tiers);
 const notRun = new Map<Named, string>();
+const progress = new Map<string, Progress | undefined>();
+if (isQuiet) {
+  console.log(`Running ${tiers.map(({ name }) => name).join(", ")}`);
+  setInterval(() => console.log(progressLine(secondsSince(started), progress)), PROGRESS_MS).unref();
+}
 if (names.includes("all"))
   for (const tier of tiers) {
     const missing = missingOf(tier.needs);
@@ -46,7 +59,8 @@ for (let isIdle = false; !interrupted.signal.aborted;) {
   for (const tier of waiting)
     if (tier.isOptional === true && secondsSince(started) > ROTATION_SECONDS) leaveOut(tier, "no time left");
   if (waiting.size === 0) break;
-  const tier = nextToStart([...waiting], [...running.keys()], isIdle);
+  const isFull = MACHINE_SIZE.isSmall && running.size > 0;
+  const tier = isFull ? undefined : nextToStart([...waiting], [...running.keys()], isIdle);
   if (tier === undefined) isIdle = (await Promise.race([...running.values(), areCoresIdle()])) === true;
   else {
     isIdle = false;
@@ -77,6 +91,14 @@ const rows = tiers.map((tier): TierRow => ({
 console.log(`${resultTable(rows, secondsSince(started))}\n${countLine(sum)}`);
 process.exitCode = sum.failed > 0 || interrupted.signal.aborted ? 1 : 0;
 
+/** A download that fails is reported once and at once, instead of by each tier. */
+async function downloadPrograms(): Promise<void> {
+  const downloads = await Promise.allSettled([ensureTemporal(console.error), ensureTemporalTestServer(console.error)]);
+  const failed = downloads.filter((it) => it.status === "rejected");
+  for (const { reason } of failed) console.error(`myriarch: ${(reason as Error).message}`);
+  if (failed.length > 0) process.exit(1);
+}
+
 function leaveOut(tier: Named, reason: string): void {
   waiting.delete(tier);
   notRun.set(tier, reason);
@@ -84,20 +106,30 @@ function leaveOut(tier: Named, reason: string): void {
 
 async function run(tier: Named): Promise<void> {
   const since = performance.now();
+  progress.set(tier.name, undefined);
   const limit = new AbortController();
   const timer = setTimeout(() => limit.abort(`not done after ${TIER_LIMIT_MINUTES} min`), TIER_LIMIT_MINUTES * 60_000);
   const result = await runTier(tier, {
     // A filter may match nothing in one of several tiers, and `-t` skips tests on purpose.
     vitestArgs: isFiltered && tiers.length > 1 ? ["--passWithNoTests", ...vitestArgs] : vitestArgs,
     allowedSkips: process.env["CI"] === "true" && !isFiltered ? ALLOWED_SKIPS : undefined,
-    // With several tiers, print only failures: their live output would overwrite each other on one terminal.
-    output: tiers.length > 1 ? "pipe" : "inherit",
+    output: isQuiet ? "pipe" : "inherit",
+    onProgress: (now) => progress.set(tier.name, now),
     graceMs: GRACE_MS,
     signal: AbortSignal.any([interrupted.signal, limit.signal]),
   });
   clearTimeout(timer);
   results.set(tier, { ...result, seconds: secondsSince(since) });
-  if (tiers.length > 1) console.log(`${tier.name} ended after ${secondsSince(started).toFixed(0)} s`);
+  progress.delete(tier.name);
+  const shown =
+    result.counts.failed > 0 || process.env["MYRIARCH_TEST_LOGS"]
+      ? result.output
+      : NODE_WARNING.exec(result.output)?.[0];
+  if (shown) console.log(shown);
+  if (isQuiet)
+    console.log(
+      `${secondsSince(started).toFixed(0).padStart(4)} s  ${tier.name} ${result.counts.failed > 0 ? "FAILED" : "passed"}`,
+    );
   if (result.files.length === 0) return;
   await mkdir(join(ROOT, TIMES_FOLDER), { recursive: true });
   const lines = result.files.map(

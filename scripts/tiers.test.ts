@@ -1,17 +1,19 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { sizeOf } from "./testing/machine-size.ts";
 import { missingOf } from "./testing/requirements.ts";
 import { resultTable } from "./testing/result-table.ts";
 import { ROOT } from "./testing/run-tier.ts";
 import { CAPACITY, nextToStart, rotate } from "./testing/schedule.ts";
-import { GROUPS, PARTS, SYSTEM_FILES, TIERS } from "./tiers.ts";
+import { GROUPS, PARTS, ROOT_FILES, SYSTEM_FILES, TIERS } from "./tiers.ts";
 
 test("the group `all` has every tier once, and CI has every part of a project", () => {
   const parts = Object.keys(TIERS).filter((name) => !(`${name}-core` in TIERS));
   expect([...GROUPS.all, "collector-image"].toSorted()).toEqual(parts.toSorted());
-  const inCi = ["check", ...GROUPS.default, ...GROUPS.rest, ...GROUPS.late, ...GROUPS.slow];
+  const inCi = ["check", "new-user-test", ...GROUPS.default, ...GROUPS.rest, ...GROUPS.late, ...GROUPS.slow];
   expect(parts.filter((name) => !inCi.includes(name))).toEqual([
+    "own-tour",
     "compose",
     "windows",
     "arm64",
@@ -21,7 +23,7 @@ test("the group `all` has every tier once, and CI has every part of a project", 
 });
 
 test("every listed file exists and is listed once", () => {
-  const files = [...Object.values(SYSTEM_FILES), ...Object.values(PARTS).map((part) => part.files)].flat();
+  const files = [ROOT_FILES, ...Object.values(SYSTEM_FILES), ...Object.values(PARTS).map((part) => part.files)].flat();
   expect(files.filter((file, at) => !existsSync(join(ROOT, file)) || files.indexOf(file) !== at)).toEqual([]);
 });
 
@@ -60,6 +62,14 @@ test("each turn requires another part, and offers the others after it, those of 
     "y b? a? x? z?",
     "z a? b? y? x?",
   ]);
+});
+
+test.each([
+  [1, 8, { isSmall: true, workers: { unit: 1, integration: 1 } }],
+  [3.8, 16, { isSmall: true, workers: { unit: 2, integration: 2 } }],
+  [15.5, 16, { isSmall: false, workers: { unit: 4, integration: 4 } }],
+])("%d GiB and %d cores allow %j", (gib, cores, size) => {
+  expect(sizeOf(gib * 2 ** 30, cores)).toEqual(size);
 });
 
 test("a missing program is reported, and an installed one is not", () => {

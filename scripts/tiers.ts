@@ -10,6 +10,7 @@ export type Tier = {
   inMemory?: boolean;
   /** A Node.js program that takes the tier's command as its arguments and runs it. */
   wrapper?: string;
+  env?: Readonly<Record<string, string>>;
   /** The group `all` leaves the tier out on a machine that lacks one of these. */
   needs?: readonly string[];
 };
@@ -65,6 +66,19 @@ export const SYSTEM_FILES = {
     "rollouts/rollout-windows",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;
+
+/** Files of `npm test` that test more with root. CI runs `npm test` without root, and then these as root. */
+export const ROOT_FILES = [
+  "src/activities/artifact/artifact-staging.test.ts",
+  "src/cli/repo/validate.test.ts",
+  "src/updater/commands.test.ts",
+  "src/updater/diagnostics/diagnostics.test.ts",
+  "src/updater/disk/folder-lock.test.ts",
+  "src/updater/disk/host-folder.test.ts",
+  "src/updater/host/sd-notify.test.ts",
+  "src/updater/install/preflight.test.ts",
+  "src/verify/tuf-root.test.ts",
+];
 
 type Part = { project: string; files: readonly string[] };
 
@@ -171,6 +185,9 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   ...split("unit", 1.25),
   ...split("workflow", 1),
   ...split("integration", 1.75),
+  "unit-root": { ...project("unit", 1, ...ROOT_FILES), needs: ["root"] },
+  "new-user-test": { run: { program: ["scripts/as-new-user.ts", "npm", "test"] }, load: Infinity },
+  "own-tour": { ...project("e2e", 1, "test/e2e/tour.test.ts"), env: { TOUR_ACCOUNT: "own" } },
   ...split("e2e", 1.25),
   ...split("model", 1.5),
   compat: project("compat", 1.5),
@@ -202,11 +219,12 @@ const REST = [
   "workflow-system",
   "unit-system",
   "contract-core",
+  "unit-root",
 ];
 const LATE = [...Object.keys(LATE_PARTS), "chaos-system", "chaos-updater", "chaos-depot", "collector-image"];
 const DEFAULT = ["integration-core", "workflow-core", "unit-core"];
 /** These need more of a machine, or more time, than CI has. */
-const OUTSIDE_CI = ["compose", "containers", "windows", "arm64", "kubernetes"];
+const OUTSIDE_CI = ["own-tour", "compose", "containers", "windows", "arm64", "kubernetes"];
 
 export const GROUPS = {
   default: DEFAULT,
@@ -224,7 +242,7 @@ export const GROUPS = {
   late: LATE,
   slow: Object.keys(SLOW_PARTS),
   // `containers` includes the files of `collector-image`.
-  all: ["check", ...DEFAULT, ...REST, ...LATE, ...Object.keys(SLOW_PARTS), ...OUTSIDE_CI].filter(
+  all: ["check", "new-user-test", ...DEFAULT, ...REST, ...LATE, ...Object.keys(SLOW_PARTS), ...OUTSIDE_CI].filter(
     (name) => name !== "collector-image",
   ),
 } as const satisfies Record<string, readonly string[]>;

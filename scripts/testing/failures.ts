@@ -6,6 +6,9 @@ const LINE_LENGTH = 200;
 /** The character limit for all failures together. */
 const SUMMARY_LENGTH = 8_000;
 
+/** Node.js warns of leaks in this form. A passing test does not hide that. */
+export const NODE_WARNING = /^\(node:\d+\) (?!Experimental).*Warning: .*/m;
+
 const linesOf = (text: string): string[] =>
   stripVTControlCharacters(text)
     .split("\n")

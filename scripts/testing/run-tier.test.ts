@@ -3,10 +3,10 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { inspectProcess } from "../../src/embedded/processes.ts";
 import { eventually } from "../../test/support/eventually.ts";
-import { runTier, type TierOptions } from "./run-tier.ts";
+import { ROOT, runTier, type TierOptions } from "./run-tier.ts";
 
 let folder: string;
 beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), "myriarch-tier-"))));
@@ -64,7 +64,7 @@ test("in CI a skipped test fails the tier unless it is listed", { timeout: 120_0
   await writeFile(file, `test("runs", () => {}); test.skip("listed", () => {}); test.skip("silent", () => {});`);
   const { counts, failures, files } = await runTier(
     { run: { vitest: ["--root", folder, "--globals"] } },
-    { ...OPTIONS, output: "ignore", graceMs: 20_000, allowedSkips: [{ file, title: /listed/, reason: "" }] },
+    { ...OPTIONS, graceMs: 20_000, allowedSkips: [{ file, title: /listed/, reason: "" }] },
   );
   expect(counts).toEqual({ passed: 1, failed: 1, skipped: 2 });
   expect(failures).toEqual([expect.stringContaining(`${file}: silent`)]);
@@ -81,7 +81,7 @@ test("every kind of failure is described with its cause", async () => {
   );
   const { failures } = await runTier(
     { run: { vitest: ["--root", folder, "--globals"] } },
-    { ...OPTIONS, output: "ignore", graceMs: 20_000 },
+    { ...OPTIONS, graceMs: 20_000 },
   );
   expect(failures).toHaveLength(4);
   for (const cause of [
@@ -91,6 +91,27 @@ test("every kind of failure is described with its cause", async () => {
     /unhandled-one/,
   ])
     expect(failures).toContainEqual(expect.stringMatching(cause));
+});
+
+test("progress is reported for each file, and only a file that fails shows its logs", async () => {
+  const logs = (name: string): string => `process.stderr.write("log-" + "${name}\\n");`;
+  const files = {
+    "vitest.config.mjs": `export default ${JSON.stringify({ test: { isolate: false, maxWorkers: 1, setupFiles: [join(ROOT, "test/support/setup/hold-output.ts")] } })}`,
+    "a.test.js": `test("passes", () => { ${logs("passed")} });`,
+    "b.test.js": `test("fails", () => { ${logs("failed")} expect(1).toBe(2); });`,
+    "c.test.js": `beforeAll(() => { ${logs("hook")} throw new Error(); }); test("never runs", () => {});`,
+  };
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+  vi.stubEnv("MYRIARCH_TEST_LOGS", "");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const onProgress = vi.fn();
+  const { output } = await runTier(
+    { run: { vitest: ["--root", folder, "--globals"] } },
+    { ...OPTIONS, graceMs: 20_000, onProgress },
+  );
+  expect(output.match(/log-\w+/g)?.toSorted()).toEqual(["log-failed", "log-hook"]);
+  expect(onProgress).toHaveBeenCalledTimes(4);
+  expect(onProgress).toHaveBeenLastCalledWith({ done: 3, files: 3, failed: 2 });
 });
 
 test("a program that fails without a description is described by the end of its output", async () => {

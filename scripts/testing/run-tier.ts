@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import {
   countReport,
@@ -20,35 +21,43 @@ import {
 import { raiseCpuShare } from "./cpu-share.ts";
 import { describeFailure, lastLines } from "./failures.ts";
 import { watchProcesses } from "./leftovers.ts";
-import { createMemoryFolder } from "./memory-folder.ts";
+import { createMemoryFolder, plainTmpdir } from "./memory-folder.ts";
+import { decodeProgress, type Progress } from "./progress.ts";
 import { guardProcess } from "../../src/embedded/child.ts";
 import type { Tier } from "../tiers.ts";
 
 export const ROOT = dirname(dirname(import.meta.dirname));
-const TAIL_LENGTH = 8_000;
+const TAIL_LENGTH = 200_000;
 
 export type TierOptions = {
   /** Further arguments of vitest. */
   vitestArgs: readonly string[];
   /** If set, the tier fails when it runs no test, or skips a test that is not listed here. */
   allowedSkips: readonly AllowedSkip[] | undefined;
-  /** Except with "inherit", Vitest prints only what failed. */
-  output: "inherit" | "pipe" | "ignore";
+  /** With "pipe", nothing is printed, and Vitest reports only what failed. */
+  output: "inherit" | "pipe";
+  onProgress?: (progress: Progress) => void;
   /** How long processes may take to end after the tests have ended. */
   graceMs: number;
   /** Ends the tier, as a failure. */
   signal: AbortSignal;
 };
-export type TierResult = { counts: Counts; failures: string[]; files: FileTime[] };
+export type TierResult = {
+  counts: Counts;
+  failures: string[];
+  files: FileTime[];
+  /** The end of the piped output. */
+  output: string;
+};
 
 export async function runTier(
-  { run, inMemory, wrapper }: Omit<Tier, "load">,
+  { run, inMemory, wrapper, env: own }: Omit<Tier, "load">,
   options: TierOptions,
 ): Promise<TierResult> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-report-"));
   const [reportFile, countsFile, cpuFile] = [join(folder, "report.json"), join(folder, "counts"), join(folder, "cpu")];
   const memory = inMemory === true ? await createMemoryFolder() : undefined;
-  const env = { MYRIARCH_COUNTS: countsFile, [CPU_VARIABLE]: cpuFile, ...(memory !== undefined && { TMPDIR: memory }) };
+  const env = { ...own, MYRIARCH_COUNTS: countsFile, [CPU_VARIABLE]: cpuFile, TMPDIR: memory ?? plainTmpdir() };
   try {
     for (const file of [countsFile, cpuFile]) await writeFile(file, "");
     const args = "program" in run ? run.program : vitestCommand(run.vitest, reportFile, options);
@@ -69,6 +78,7 @@ export async function runTier(
       counts: { ...counts, failed: counts.failed + problems.length },
       failures: [...failures, ...problems.map((problem) => `FAILED ${problem}`)],
       files: report ? fileTimes(report, ROOT, await readFile(cpuFile, "utf8")) : [],
+      output: tail,
     };
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -79,7 +89,9 @@ export async function runTier(
 const vitestCommand = (args: readonly string[], reportFile: string, options: TierOptions): string[] => [
   join(ROOT, "node_modules", "vitest", "vitest.mjs"),
   "run",
-  `--reporter=${options.output === "inherit" ? "default" : "minimal"}`,
+  ...(options.output === "inherit"
+    ? ["--reporter=default"]
+    : ["--reporter=minimal", `--reporter=${join(import.meta.dirname, "progress-reporter.ts")}`]),
   `--reporter=${join(import.meta.dirname, "failure-reporter.ts")}`,
   "--reporter=json",
   `--outputFile.json=${reportFile}`,
@@ -91,7 +103,7 @@ async function runWatched(
   args: readonly string[],
   env: Readonly<Record<string, string>>,
   reportFile: string,
-  { output, graceMs, signal }: TierOptions,
+  { output, onProgress, graceMs, signal }: TierOptions,
 ): Promise<{ exitCode: number | null; problems: string[]; tail: string }> {
   const watch = watchProcesses();
   const child = spawn(process.execPath, args, {
@@ -105,11 +117,13 @@ async function runWatched(
   raiseCpuShare(pid);
   // Signals to our process group no longer reach the tier.
   child.once("exit", guardProcess(pid, "SIGTERM"));
-  child.stdout?.pipe(process.stdout, { end: false });
-  child.stderr?.pipe(process.stderr, { end: false });
   let tail = "";
-  for (const pipe of [child.stdout, child.stderr])
-    pipe?.on("data", (part: Buffer) => (tail = (tail + part.toString()).slice(-TAIL_LENGTH)));
+  for (const pipe of [child.stdout, child.stderr].filter((it) => it !== null))
+    createInterface(pipe).on("line", (line) => {
+      const progress = decodeProgress(line);
+      if (progress === undefined) tail = `${tail}${line}\n`.slice(-TAIL_LENGTH);
+      else onProgress?.(progress);
+    });
   // Not "close": a process that was left behind may hold the pipes open.
   const exited = once(child, "exit");
   const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;

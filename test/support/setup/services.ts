@@ -2,6 +2,7 @@
  * Global setup of the integration tests: starts real PostgreSQL and Temporal servers in temporary folders, and removes
  * them afterward. Each worker gets its own pair, because tests restart the servers and count their requests.
  */
+import { statSync } from "node:fs";
 import { chmod, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -72,7 +73,10 @@ export async function startOne(): Promise<{ addresses: ServiceAddresses; stop():
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(tmpdir())) {
     const pid = Number(new RegExp(`^${PREFIX}(\\d+)-`).exec(name)?.[1]);
-    if (Number.isInteger(pid) && processStart(pid) === undefined)
-      await rm(join(tmpdir(), name), { recursive: true, force: true });
+    if (!Number.isInteger(pid) || processStart(pid) !== undefined) continue;
+    const folder = join(tmpdir(), name);
+    // Another account's folder cannot be deleted.
+    if (statSync(folder, { throwIfNoEntry: false })?.uid === process.getuid?.())
+      await rm(folder, { recursive: true, force: true });
   }
 }

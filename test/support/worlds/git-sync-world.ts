@@ -3,6 +3,7 @@
  * worker costs more than a test, so the one that survives a test serves the next.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { join } from "node:path";
 import { Client } from "@temporalio/client";
 import { readGitopsState, type GitopsState } from "../../../src/store/gitops/gitops.ts";
@@ -15,7 +16,7 @@ import { openNamespace, registerWhenReady } from "../own-namespace.ts";
 import { createGitRepository, type GitRepository } from "./git-repository.ts";
 import { bundleOf, type Bundle } from "../workflows/bundles.ts";
 
-const PROGRAM = new URL("../processes/git-sync-worker.ts", import.meta.url).pathname;
+const PROGRAM = fileURLToPath(new URL("../processes/git-sync-worker.ts", import.meta.url));
 
 export type GitSyncWorld = {
   repository: GitRepository;

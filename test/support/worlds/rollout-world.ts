@@ -4,6 +4,7 @@
  * their reports as the API would.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { randomBytes, randomUUID } from "node:crypto";
 import { Client } from "@temporalio/client";
 import { NativeConnection, Worker } from "@temporalio/worker";
@@ -79,7 +80,7 @@ class NoRollout extends Error {}
 /** Allows for a task that was lost with a stopped worker, which Temporal retries after a minute. */
 const UNTIL_MS = 180_000;
 
-const workerProgram = new URL("../processes/rollout-worker.ts", import.meta.url).pathname;
+const workerProgram = fileURLToPath(new URL("../processes/rollout-worker.ts", import.meta.url));
 
 /** Pass `services` if the test project's global setup does not start PostgreSQL and Temporal. */
 export async function createRolloutWorld(services?: { databaseUrl: string; temporalAddress: string }): Promise<World> {
