@@ -4,16 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { createFirstInstalls, MAX_INSTALLING } from "../../../src/activities/first-install/first-installs.ts";
+import { offerBatch } from "../../../src/activities/rollout/open-offers.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import type { Schemas } from "../../../src/client/client.ts";
 import { BRAND, UPDATER_CAPABILITIES } from "../../../src/domain/brand.ts";
 import { AGENT_CAPABILITY, PACKAGE_STATUS, type PackagesAvailable } from "../../../src/protocol/messages.ts";
 import { readDownloadables } from "../../../src/store/artifact/downloads.ts";
+import { transaction } from "../../../src/store/database.ts";
 import { lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
 import { usersOf } from "../../../src/store/artifact/release-users.ts";
 import { WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 import { eventually } from "../../support/eventually.ts";
+import { agentRowWhere } from "../../support/rows/agent-rows.ts";
 import { myrctl } from "../../support/myrctl.ts";
 import { description, health, newUid, startAgent, startOpamp } from "../../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../../support/worlds/opamp.ts";
@@ -50,7 +53,11 @@ beforeEach(async () => {
   ({ token } = await opamp.enroll(world.fleet, { test: world.fleet }));
 });
 afterEach(async () => {
-  await Promise.all(agents.splice(0).map((agent) => agent.stop()));
+  const stopped = agents.splice(0);
+  await Promise.all(stopped.map((agent) => agent.stop()));
+  // A report that the server is still writing would bring its row back after the next test has deleted it.
+  for (const { client } of stopped)
+    await agentRowWhere(world.pool, client.instanceUid, "offline", (row) => row["connected"] === false);
 });
 afterAll(async () => {
   await api?.close();
@@ -114,6 +121,16 @@ const askJson = async <T>(...argv: string[]): Promise<T> => JSON.parse(await ask
 const newHosts = (): Promise<Schemas["Agent"][]> => askJson("agents", "list", "--without-collector");
 const explain = (): Promise<Schemas["Explanation"]> => askJson("explain", "agent", "new-1");
 
+/** Asks the engine for an offer now, so that a missing offer does not just mean that the worker is late. */
+async function expectWaitForInstall(uid: string): Promise<void> {
+  const scope = { fleet: world.fleet, n: 0, k: null, direction: "forward" } as const;
+  await transaction(world.pool, (tx) => offerBatch(tx, scope, 1, new Date(), async () => null));
+  expect(await count("offers where fleet = $1 and kind = 'config'")).toBe(0);
+  const url = `/api/v1/rollouts/${world.fleet}/0/targets/${uid}`;
+  const target = await api.app.inject({ url, headers: api.as.viewer });
+  expect(target.json()).toMatchObject({ phase: "pending", waitCode: "first_install" });
+}
+
 test("the first host of a new fleet gets the desired version, and then its configuration", async () => {
   await world.commit("0.161.0");
   const released = startUpdater({ "host.name": "released" });
@@ -141,14 +158,16 @@ test("the first host of a new fleet gets the desired version, and then its confi
   const identity = { "service.name": "otelcol-contrib", "service.version": "0.161.0" };
   const collector = start(uid, can, description(identity, PLATFORM));
   await eventually("its catch-up is planned", async () => (await count("attempts where fleet = $1")) === 1);
+  await expectWaitForInstall(uid);
   updater.report({ agentDescription: describeUpdater({ ...NEW, [collectorInstalled]: "true", [collectorUid]: uid }) });
+  await agentRowWhere(world.pool, updater.client.instanceUid, "the link", (row) => row["link"] === "linked");
+  await expectWaitForInstall(uid);
   answer(updater, offer, PACKAGE_STATUS.installed);
 
   await eventually("a configuration", () => collector.received.some(({ remoteConfig }) => remoteConfig !== undefined));
-  await eventually("the first install ends", async () => (await rowOf(updater)) === undefined);
-  // The configuration waited for the end of the health check.
-  const early = "offers c, offers p where c.fleet = $1 and p.fleet = $1 and c.n = 0 and p.n is null";
-  expect(await count(`${early} and c.opened_at >= p.closed_at`)).toBe(1);
+  expect(await count("offers where fleet = $1 and n is null and close_reason = 'installed'")).toBe(1);
+  expect(await count("offers where fleet = $1 and n = 0")).toBe(1);
+  expect(await rowOf(updater)).toBeUndefined();
   expect(await mayDownload()).toBe(false);
   expect(offersTo(updater)).toHaveLength(1);
   expect(offersTo(released)).toEqual([]);
