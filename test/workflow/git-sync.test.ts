@@ -188,12 +188,12 @@ test("a webhook wakes the sync at once, not at the next poll [G2][G36]", async (
 });
 
 test("a webhook that arrives during validation is not lost", async () => {
-  const sync = await start({ pollIntervalMs: 24 * 3_600_000 });
   world.during = async () => {
     world.during = undefined;
     world.head = "c2";
-    await sync.signal(poke, { cause: "webhook" });
+    await environment.client.workflow.getHandle(WORKFLOW_IDS.gitSync).signal(poke, { cause: "webhook" });
   };
+  await start({ pollIntervalMs: 24 * 3_600_000 });
   await eventually("the sync gets there", () => world.applied === "c2");
   expect(world.calls).toEqual(["fetch again", "validate c1", "apply c1", "fetch again", "validate c2", "apply c2"]);
 });

@@ -184,10 +184,11 @@ describe("the event stream", () => {
   it("recovers after the LISTEN connection is lost", async () => {
     const stream = await open();
     await api.database.pool.query(
-      "select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'myriarch-listen %'",
+      "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and application_name like 'myriarch-listen %'",
     );
     await emit(50);
-    await expect.poll(() => numbers(stream)).toEqual([50]);
+    // A reconnect also sends hints, which have no ID, a second later.
+    await expect.poll(() => changes(stream).filter(({ id }) => id !== undefined)).toMatchObject([{ data: { k: 50 } }]);
     stream.close();
   });
 

@@ -71,7 +71,8 @@ describe("a pin", () => {
   test("is added and removed by operators, has a reason and expiry, is audited, and shows in the dry run", async () => {
     await given("0.150.0");
     expect((await call("POST", PIN, {}, "viewer")).statusCode).toBe(403);
-    const until = "2027-06-30T00:00:00.000Z";
+    // The database compares the expiry with the real date.
+    const until = "2127-06-30T00:00:00.000Z";
     const made = await call("POST", PIN, { reason: "a host without network", until }, "operator");
     expect(made.json()).toEqual({
       distribution: "otelcol-contrib",

@@ -91,7 +91,7 @@ async function get<T>(path: string): Promise<T> {
 type Row = { uid: string; kind: string; hostName: string; version: string; connected: boolean; firstSeenAt: string };
 const list = async (query = ""): Promise<Row[]> => (await get<{ items: Row[] }>(`/agents?${query}`)).items;
 async function listed(count: number, query = "connected=true"): Promise<Row[]> {
-  await expect.poll(async () => (await list(query)).length, { timeout: 20_000 }).toBe(count);
+  await expect.poll(async () => (await list(query)).length).toBe(count);
   return list(query);
 }
 

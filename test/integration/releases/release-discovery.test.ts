@@ -481,21 +481,21 @@ describe("a notice", () => {
   });
 
   test("emits an event when it opens and when it is acknowledged", async () => {
-    const seen: object[] = [];
-    const both = Promise.withResolvers<void>();
+    const seen: Record<string, unknown>[] = [];
     const stop = await api.hub.subscribe((event) => {
-      if (event.kind !== "stored" || event.event.topic !== "notices") return;
-      if (seen.push(event.event.data) === 2) both.resolve();
+      if (event.kind === "stored" && event.event.topic === "notices") seen.push({ ...event.event.data });
     });
+    onTestFinished(() => stop());
     const id = await open("release_available", "0.163.0");
     expect((await acknowledge(id, "operator")).statusCode).toBe(200);
-    await both.promise;
-    stop();
     const what = { id, kind: "release_available", distribution: DIST, version: "0.163.0" };
-    expect(seen).toEqual([
-      { ...what, state: "open" },
-      { ...what, state: "acknowledged" },
-    ]);
+    // The hub may still be delivering the events of earlier tests.
+    await expect
+      .poll(() => seen.filter((it) => it["id"] === id))
+      .toEqual([
+        { ...what, state: "open" },
+        { ...what, state: "acknowledged" },
+      ]);
   });
 
   test("of a revoked release shows what runs it, and reopens on a second revocation", async () => {

@@ -87,9 +87,10 @@ describe("a configuration that is refused outside a rollout", () => {
     const text = "receivers: {otlp: {}}\n";
     const older = sha256(text);
     await putConfigs(world.pool, new Map([[older.toString("hex"), Buffer.from(text)]]));
-    await world.hosts.add("joins", "0.161.0");
-    world.hosts.script("joins", "fails_once");
-    await world.hosts.set("joins", { remote_config_hash: older, remote_config_status: 1 });
+    // The host joins the fleet together with its configuration. Otherwise the planner could take it for a new host.
+    await world.hosts.add("joins", "0.161.0", { script: "fails_once", attributes: { test: "none" } });
+    const attributes = { test: world.fleet };
+    await world.hosts.set("joins", { attributes, remote_config_hash: older, remote_config_status: 1 });
     await world.until("it is taken back", async () => (await attemptsOf("joins")).at(-1)?.phase === "rolled_back");
     const { rows } = await world.pool.query<{ hash: Buffer }>(
       "select remote_config_hash as hash from agents where uid = $1",
