@@ -260,7 +260,7 @@ describe("myrctl", () => {
   ] as const)("%s with the environment %j exits with %i", async (line, env, code, says) => {
     const filled = (text: string) => text.replaceAll("FOLDER", folder).replaceAll("SERVER", server);
     const environment = Object.fromEntries(Object.entries(env).map(([key, value]) => [key, filled(value)]));
-    const answer = await run(filled(line), { ...environment });
+    const answer = await run(filled(line.replaceAll(/FOLDER\S*/g, '"$&"')), { ...environment });
     expect(answer.err).toContain(filled(says));
     expect(answer.code).toBe(code);
   });

@@ -174,13 +174,13 @@ it("keeps every digit, masks suspected secrets, and tells the collectors of one 
   const id = groups.find(({ examples }) => examples[0]?.uid === uid)?.id ?? "";
   const repo = join(folder, "digits");
   const screens: string[] = [];
-  for (const line of [
-    `watch report --group ${id}`,
-    `describe agent ${uid}`,
-    `agents config ${uid}`,
-    `import --group ${id} --name digits --into ${repo}`,
+  for (const argv of [
+    ["watch", "report", "--group", id],
+    ["describe", "agent", uid],
+    ["agents", "config", uid],
+    ["import", "--group", id, "--name", "digits", "--into", repo],
   ])
-    screens.push((await myrctl(line.split(" "), env)).out);
+    screens.push((await myrctl(argv, env)).out);
   expect(screens).toEqual(
     [`vm (${uid})`, `instance-${builds[0]}`, "a.test/[masked]", "RESOURCE_HOOK"].map(
       (it) => expect.stringContaining(it) as string,

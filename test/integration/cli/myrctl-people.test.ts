@@ -69,7 +69,11 @@ afterAll(async () => {
   await api.close();
   await database.drop();
 });
-const run = (line: string, more: NodeJS.ProcessEnv = {}): Promise<Said> => myrctl(line.split(" "), { ...env, ...more });
+const run = (line: string, more: NodeJS.ProcessEnv = {}): Promise<Said> =>
+  myrctl(
+    line.split(" ").map((word) => word.replace("FOLDER", folder)),
+    { ...env, ...more },
+  );
 
 describe("get and describe", () => {
   it.each([
@@ -174,8 +178,8 @@ describe("error messages", () => {
     await writeFile(join(folder, "ca.pem"), authority.ca);
     const refused = await run("get fleets", secure);
     expect([refused.code, refused.err]).toEqual([3, mentioning("--ca-file")]);
-    expect((await run(`get fleets --ca-file ${folder}/ca.pem`, secure)).out).toMatch(/\ndemo /);
-    expect(await run(`get fleets --ca-file ${folder}/viewer`, secure)).toMatchObject({ code: 2 });
+    expect((await run("get fleets --ca-file FOLDER/ca.pem", secure)).out).toMatch(/\ndemo /);
+    expect(await run("get fleets --ca-file FOLDER/viewer", secure)).toMatchObject({ code: 2 });
     tls.closeAllConnections();
     tls.close();
   });
@@ -263,9 +267,9 @@ describe("rollouts watch", () => {
   it.each([
     ["rollouts watch demo/9", 1, "not_found"],
     ["rollouts watch demo", 2, "FLEET/N"],
-    ["rollouts watch demo/1 --server http://127.0.0.1:1 --token-file TOKEN", 3, "127.0.0.1:1"],
+    ["rollouts watch demo/1 --server http://127.0.0.1:1 --token-file FOLDER/viewer", 3, "127.0.0.1:1"],
   ])("%s exits with %i", async (line, code, says) => {
-    expect(await run(line.replace("TOKEN", join(folder, "viewer")))).toMatchObject({
+    expect(await run(line)).toMatchObject({
       code,
       err: expect.stringContaining(says),
     });

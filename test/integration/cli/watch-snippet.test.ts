@@ -17,6 +17,7 @@ beforeAll(async () => {
   const server = await api.app.listen({ host: "127.0.0.1", port: 0 });
   folder = await mkdtemp(join(tmpdir(), "myriarch-snippet-"));
   await writeFile(join(folder, "admin"), api.tokens.admin);
+  await writeFile(join(folder, "silent"), "#!/bin/sh\n", { mode: 0o700 });
   await writeFile(join(folder, "cli.json"), JSON.stringify({ server, tokenFile: join(folder, "admin") }));
 });
 afterAll(async () => {
@@ -25,7 +26,12 @@ afterAll(async () => {
 });
 
 const run = (line: string, input = "") =>
-  myrctl(`watch snippet ${line.replace("FOLDER", folder)}`.split(" "), { MYRIARCH_DATA: folder }, false, input);
+  myrctl(
+    `watch snippet ${line}`.split(" ").map((word) => word.replace("FOLDER", folder)),
+    { MYRIARCH_DATA: folder },
+    false,
+    input,
+  );
 const tokenIn = (text: string): string => /myr_enroll_[\w-]+/.exec(text)?.[0] ?? "";
 const countTokens = async (): Promise<number> => (await listEnrollmentTokens(api.database.pool)).length;
 
@@ -82,7 +88,7 @@ it.each([
   ["--for helm --config -", "", "empty"],
   ["--for operator --config -", CONFIG, "OpenTelemetryCollector"],
   ["--collector FOLDER/missing", "", "ENOENT"],
-  ["--collector /bin/true", "", "components"],
+  ["--collector FOLDER/silent", "", "components"],
   ["--collector-version new", "", "version"],
   ["--collector-version 0.149.0 --raw-config", "", "reports_raw_config"],
   ["--for helm --config -", "image: {repository: otel/opentelemetry-collector}", "opamp"],

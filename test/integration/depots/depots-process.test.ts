@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { request } from "node:http";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, test } from "vitest";
 import { createDepotClient, createDepotReader, type DepotClient } from "../../../src/depot/client.ts";
@@ -115,7 +116,7 @@ describe("a depot process", () => {
 
   test("prints --help, and reports configuration errors", async () => {
     group = await startDepots(0);
-    const script = new URL("../../../src/bin/myriarch-depot.ts", import.meta.url).pathname;
+    const script = fileURLToPath(new URL("../../../src/bin/myriarch-depot.ts", import.meta.url));
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [script, ...args]);
     expect((await run("--help")).stdout).toContain("--config");
     const config = join(process.env["TMPDIR"] ?? "/tmp", `myriarch-depot-${process.pid}.yaml`);

@@ -4,10 +4,11 @@
  */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { createGitRemote } from "../../../src/git/remote.ts";
@@ -15,6 +16,7 @@ import type { GitRemoteSettings } from "../../../src/git/settings.ts";
 import { createGitopsActivities } from "../../../src/activities/gitops/gitops.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../../src/domain/gitops/validate.ts";
+import { findProcesses } from "../../../src/embedded/processes.ts";
 import { readGitopsState, type GitopsState } from "../../../src/store/gitops/gitops.ts";
 import { createTestDatabase, type TestDatabase } from "../../support/database.ts";
 import { CONFIG, createGitRepository, object, type GitRepository } from "../../support/worlds/git-repository.ts";
@@ -30,7 +32,7 @@ import {
 import { eventually } from "../../support/eventually.ts";
 import { mentioning } from "../../support/mentioning.ts";
 
-const FETCHER = new URL("../../support/processes/git-fetcher.ts", import.meta.url).pathname;
+const FETCHER = fileURLToPath(new URL("../../support/processes/git-fetcher.ts", import.meta.url));
 const missing = (tool: string): boolean => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0;
 const noSsh = missing("ssh");
 const noTmpfs = process.getuid?.() !== 0 || process.platform !== "linux";
@@ -134,16 +136,9 @@ async function survives(says: RegExp, fault: () => unknown, mend: () => unknown)
 
 /** Returns the PID and command line of each git or helper process whose arguments contain `text`. */
 const processesWith = (text: string): string[] =>
-  readdirSync("/proc")
-    .filter((pid) => /^\d+$/.test(pid))
-    .flatMap((pid) => {
-      try {
-        const line = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-        return /^(?:\S*\/)?(?:git|ssh|git-remote-\w+) /.test(line) && line.includes(text) ? [`${pid} ${line}`] : [];
-      } catch {
-        return []; // the process has exited
-      }
-    });
+  findProcesses(
+    (args) => /^(?:\S*\/)?(?:git|ssh|git-remote-\w+) /.test(args.join(" ")) && args.join(" ").includes(text),
+  ).map(({ pid, args }) => `${pid} ${args.join(" ")}`);
 
 describe("repositories on this machine", () => {
   test.each(["file URL", "absolute path"])("a %s is read", async (kind) => {

@@ -1,5 +1,5 @@
 /** Runs the air-gap commands of docs/guides/releases.md verbatim, with a local folder instead of the internet. */
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -19,6 +19,9 @@ const [, mirrorConfig = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];
 const download = blockOf(PAGE, "curl -fsSL");
 const check = blockOf(PAGE, "sha256sum --check");
 const upload = blockOf(PAGE, "artifacts upload");
+
+const hasTools =
+  process.env["CI"] === "true" || ["curl", "sha256sum"].every((tool) => spawnSync(tool, ["--version"]).status === 0);
 
 let world: UploadWorld;
 let inside: string;
@@ -47,7 +50,7 @@ const sh = (commands: string, env: Record<string, string> = {}) =>
     },
   });
 
-test("a release is downloaded to a folder, verified and uploaded", async () => {
+test.runIf(hasTools)("a release is downloaded to a folder, verified and uploaded", async () => {
   await sh(download);
   expect(await readdir(join(inside, "mirror", "v0.162.0"))).toHaveLength(6);
   await sh(check);
@@ -62,19 +65,19 @@ test("a release is downloaded to a folder, verified and uploaded", async () => {
   ]);
 });
 
-test("verification detects an archive damaged in transit", async () => {
+test.runIf(hasTools)("verification detects an archive damaged in transit", async () => {
   await sh(download);
   await writeFile(join(inside, "mirror/v0.162.0/otelcol-contrib_0.162.0_linux_arm64.tar.gz"), "x");
   await expect(sh(check)).rejects.toMatchObject({ code: 1 });
 });
 
-test("the download stops at a release that is too old", async () => {
+test.runIf(hasTools)("the download stops at a release that is too old", async () => {
   await expect(sh(download, { VERSION: "0.1.0" })).rejects.toMatchObject({
     stderr: expect.stringContaining("curl") as string,
   });
 });
 
-test("the folder works as the configured source, with a bundle beside each archive", async () => {
+test.runIf(hasTools)("the folder works as the configured source, with a bundle beside each archive", async () => {
   await sh(download);
   const config = parseServerConfig(mirrorConfig, "server.yaml", {});
   expect(config).toMatchObject({ ok: true, warnings: [] });

@@ -27,7 +27,8 @@ const CLIENT = "127.0.0.2";
 const MIB = 1024 ** 2;
 const FORGED = "198.51.100.7";
 
-describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", () => {
+// Only Linux has the loopback address of `CLIENT`.
+describe.runIf(hasNginx && process.platform === "linux")("two replicas behind nginx (skipped without nginx)", () => {
   let db: TestDatabase;
   let folder: string;
   let authority: TestAuthority;
