@@ -1,13 +1,20 @@
 import { createHash } from "node:crypto";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { verifyAudit } from "../../../src/store/auth/audit-read.ts";
-import { audit, canonicalRow, type AuditEntry } from "../../../src/store/auth/audit.ts";
+import { appendAudits, audit, canonicalRow, type AuditEntry } from "../../../src/store/auth/audit.ts";
+import { transaction } from "../../../src/store/database.ts";
 import { createToken, sessionOf } from "../../support/fleet-tokens.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 
 let api: TestApi;
-beforeEach(async () => {
+beforeAll(async () => {
   api = await createTestApi();
+});
+afterAll(() => api.close());
+beforeEach(async () => {
+  await api.database.pool.query(
+    `truncate audit, audit_fleets, freezes, sessions restart identity; delete from api_tokens where owner = 'ana'`,
+  );
   for (let i = 1; i <= 5; i++)
     await audit(
       api.database.pool,
@@ -21,7 +28,6 @@ beforeEach(async () => {
       new Date(Date.UTC(2026, 10, 29, 2, i)),
     );
 });
-afterEach(() => api.close());
 
 const verify = async (head = "") =>
   (
@@ -70,8 +76,9 @@ describe("the audit chain", () => {
   });
   it("is checked over more rows than one page", async () => {
     const { pool } = api.database;
-    for (let i = 0; i < 2_100; i++)
-      await audit(pool, { principal: "p", action: "a", object: String(i), outcome: "accepted" }, new Date(0));
+    const entry = { principal: "p", action: "a", outcome: "accepted" } as const;
+    const entries = Array.from({ length: 2_100 }, (_, i) => ({ ...entry, object: String(i) }));
+    await transaction(pool, (tx) => appendAudits(tx, entries, new Date(0)));
     expect(await verifyAudit(pool)).toMatchObject({ ok: true, rows: 2_105 });
   });
 });

@@ -8,6 +8,7 @@ import type { AgentState } from "../../../src/protocol/agent-client.ts";
 import { SERVER_FLAG, hasBit, type ComponentDetails, type ServerToAgent } from "../../../src/protocol/messages.ts";
 import { putConfigs, readPlanAgents } from "../../../src/store/fleet/desired-state.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
+import { stopMonotonicClock } from "../../support/fakes/monotonic-clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { description, health, newUid, startAgent, startOpamp } from "../../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../../support/worlds/opamp.ts";
@@ -413,12 +414,15 @@ describe("available components", () => {
   });
 
   it("are requested from another agent if one is silent, and are not shared between credentials", async () => {
+    const clock = stopMonotonicClock();
     const hash = sha256(randomUUID());
     const hashOnly = { availableComponents: { hash, components: new Map<string, ComponentDetails>() } };
     const first = start(hashOnly);
     await eventually("the question", () => asksIn(first) === 1);
     await first.stop();
     const second = start(hashOnly);
+    await described(second);
+    clock.advance(11_000); // The first agent had ten seconds to answer.
     await eventually("the question to the next", () => asksIn(second) === 1);
     second.report({ availableComponents: full(hash) });
     await eventually("the set", async () => {

@@ -21,10 +21,15 @@ let db: TestDatabase;
 let opamp: OpampSetup;
 let token: string;
 const errors: unknown[] = [];
+let aheadMs = 0;
 
 beforeAll(async () => {
   db = await createTestDatabase();
-  opamp = await startOpamp(db, { log: { ...silentLog, error: (...said: unknown[]) => void errors.push(said) } });
+  opamp = await startOpamp(db, {
+    now: () => new Date(Date.now() + aheadMs),
+    offlineAfterMs: 3_600_000,
+    log: { ...silentLog, error: (...said: unknown[]) => void errors.push(said) },
+  });
   ({ token } = await opamp.enroll("fuzz"));
 });
 afterAll(async () => {
@@ -91,6 +96,7 @@ it("corrupt frames close at most their own connection, without errors, leaks or 
   expect(neighbour.client.instanceUid).toBe(instanceUid);
   expect(neighbour.received.every((message) => message.errorResponse === undefined)).toBe(true);
   const written = await eventually("its last report", async () => {
+    aheadMs += 2_000; // Health timestamps are written only every 16 s.
     const row = await rowOf(instanceUid);
     return row?.connected === true && decodeHealth(row.health).statusTimeUnixNano === BigInt(reports) && row;
   });
