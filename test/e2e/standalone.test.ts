@@ -246,7 +246,8 @@ describe.skipIf(!canDump)("a standalone installation", () => {
     await stop();
     await machine.run(stepOf(PAGE, "Back up"));
     await rm(machine.data, { recursive: true });
-    standalone = await machine.serve(blockOf(PAGE, "tar -xPf"));
+    await machine.run(blockOf(PAGE, "tar -xpf"));
+    standalone = await machine.serve(blockOf(PAGE, "--no-server"));
 
     external = await startExternal();
     const { postgres, temporal } = external;
