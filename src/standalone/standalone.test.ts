@@ -110,7 +110,10 @@ test("options are remembered, and a later one replaces its predecessor", async (
 });
 
 test("myrctl gets a context only if the user has none, and a broken file does not stop the start", async () => {
-  const env = { MYRIARCH_CONFIG: join(layout.folder, "myrctl.yaml") };
+  const env = {
+    MYRIARCH_CONFIG: join(layout.folder, "myrctl.yaml"),
+    NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+  };
   const context = { server: SITE.url, tokenFile: layout.adminToken, caFile: layout.ca };
   const offer = (changes = {}) => offerContext({ ...context, ...changes }, env, () => undefined);
   expect([await offer(), await offer()]).toEqual([true, true]);

@@ -27,8 +27,17 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true }));
 
-const sign = (options: Partial<SignOptions> = {}, by = authority) =>
+const signAnew = (options: Partial<SignOptions> = {}, by = authority) =>
   by.signFile(`sha256:${DIGEST}`, { tag: TAG, ...options });
+
+/** Signing costs more than verifying, so tests with the same options get copies of one signature. */
+const signatures = new Map<string, Buffer>();
+async function sign(options: Partial<SignOptions> = {}): Promise<Buffer> {
+  const key = JSON.stringify(options);
+  const signature = signatures.get(key) ?? (await signAnew(options));
+  signatures.set(key, signature);
+  return Buffer.from(signature);
+}
 
 type Judged = { required?: boolean; version?: string; sha256Hex?: string; identity?: IdentityRule; root?: string };
 
@@ -58,7 +67,7 @@ describe("freshly signed archives", () => {
   it.each(["rekor1", "rekor1-timestamp", "rekor1-without-promise", "rekor2-timestamp", "chain"] as const)(
     "are accepted in the form %s, with their identity and their times [U92][U99]",
     async (form) => {
-      const verdict = judge(await sign({ form }));
+      const verdict = judge(await signAnew({ form }));
       expect(verdict).toMatchObject({
         kind: "verified",
         identity: `${WORKFLOW}@refs/tags/${TAG}`,
@@ -73,7 +82,7 @@ describe("freshly signed archives", () => {
   );
 
   it("verify every time, including signatures with a high S value", async () => {
-    for (let round = 0; round < 12; round += 1) expect(codeOf(await sign({ form: "rekor1" }))).toBe("verified");
+    for (let round = 0; round < 12; round += 1) expect(codeOf(await signAnew({ form: "rekor1" }))).toBe("verified");
   });
 });
 
@@ -223,7 +232,7 @@ describe("the root of trust", () => {
   it("of the test authority persists, so later signatures verify with the first root", async () => {
     const again = await openSigningAuthority(join(folder, "authority"));
     expect(again.trustedRoot()).toBe(authority.trustedRoot());
-    expect(codeOf(await sign({}, again))).toBe("verified");
+    expect(codeOf(await signAnew({}, again))).toBe("verified");
     expect((await stat(join(folder, "authority", "keys.json"))).mode & 0o777).toBe(0o600);
   });
 

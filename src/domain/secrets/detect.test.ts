@@ -90,11 +90,10 @@ describe("import replaces exactly the secret, and no view keeps a fragment", () 
         stringify(config, { lineWidth: 0 }).replaceAll(/^/gm, "# ").replaceAll("\n", "\r\n"),
         JSON.stringify(config),
       ];
-      for (const text of texts) {
-        const masked = maskYaml(text);
-        expect(masked, text).not.toMatch(FRAGMENT);
-        expect(masked.split("\n")).toHaveLength(text.split("\n").length);
-      }
+      const damaged = texts
+        .map((text) => ({ text, masked: maskYaml(text) }))
+        .filter(({ text, masked }) => FRAGMENT.test(masked) || masked.split("\n").length !== text.split("\n").length);
+      expect(damaged).toEqual([]);
       const logged = secret.includes("\n") ? "" : createRedactor(secretsOfConfig(config))(`refused ${secret}`);
       const views = [maskSpec({ config }), redactConfig(config, []), redactConfig(config, [config])];
       expect(JSON.stringify([found[0]?.replacement, logged, views])).not.toMatch(FRAGMENT);

@@ -51,13 +51,18 @@ function valuesOfScan(yaml: string, { nodes, scalars }: Scan, flows: Flows | und
   if (uses.length > 0) locate(new Map(uses.toSorted(([, a], [, b]) => rankOf(a) - rankOf(b))));
   return scalars
     .filter((it) => !anchors.has(rawOf(it)) && !/^(?:true|false|null|~)$/.test(rawOf(it)))
-    .map((scalar) => ({ ...unquoted(yaml, scalar), scalar, place: places.get(scalar.node) ?? root }));
+    .map((scalar) => {
+      const { text, offsetOf } = unquoted(yaml, scalar);
+      return { text, offsetOf, scalar, place: places.get(scalar.node) ?? root };
+    });
 }
 
 const ESCAPES: Record<string, string> = { n: "\n", r: "\r", t: "\t" };
 
 /** An escape, or a line break that YAML folds. */
 const SPECIAL = { '"': /\\?\r?\n\s*|\\./y, "'": /\r?\n\s*|''/y, "": /\r?\n\s*/y };
+/** Characters that start none of these. */
+const ORDINARY = /[^\\\r\n']*/y;
 
 function unquoted(yaml: string, { start, end, isLiteral }: Scalar): Pick<YamlValue, "text" | "offsetOf"> {
   const raw = yaml.slice(start, end);
@@ -67,6 +72,10 @@ function unquoted(yaml: string, { start, end, isLiteral }: Scalar): Pick<YamlVal
   const offsets: number[] = [];
   let text = "";
   for (let at = from; at < to;) {
+    const plain = matchAt(ORDINARY, raw, at - start).slice(0, to - at);
+    text += plain;
+    for (const after = at + plain.length; at < after; at++) offsets.push(at);
+    if (at === to) break;
     const special = matchAt(SPECIAL[quote], yaml, at);
     const character = special === "" ? yaml.charAt(at) : meaningOf(special);
     if (character !== "") offsets.push(at);

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { BASE, hostWith, OWNERSHIP, stateOf, type Applied } from "../../../test/support/team-repository.ts";
 import { assignAgents, identifier } from "../fleet/assign.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "../gitops/repository-files.ts";
-import { validateRevision } from "../gitops/validate.ts";
+import { validateRevision, type Verdict } from "../gitops/validate.ts";
 import { admitFiles } from "./admit-files.ts";
 import type { Ownership } from "./ownership.ts";
 
@@ -68,6 +68,15 @@ const RULES = [
   withA({ warnOnly: ["references"] }),
 ];
 
+/** The random commits repeat the same few revisions. Each caller gets a copy, as from the server's validation thread. */
+const verdicts = new Map<string, Verdict>();
+async function validate(files: readonly RepositoryFile[]): Promise<Verdict> {
+  const key = files.map(({ path, bytes = "" }) => `${path} ${hash("sha256", bytes)}`).join();
+  const verdict = verdicts.get(key) ?? validateRevision(files, DEFAULT_LIMITS);
+  verdicts.set(key, verdict);
+  return structuredClone(verdict);
+}
+
 async function admit(applied: Applied | undefined, texts: Files, ownership = OWNERSHIP, agents = [A1, B1]) {
   const files = Object.entries(texts).map(([path, text]) => ({
     path,
@@ -75,7 +84,6 @@ async function admit(applied: Applied | undefined, texts: Files, ownership = OWN
     size: text.length,
     bytes: Buffer.from(text),
   }));
-  const validate = async (some: readonly RepositoryFile[]) => validateRevision(some, DEFAULT_LIMITS);
   const {
     objects,
     withheld = [],
@@ -118,9 +126,10 @@ test(
       // A force push, or a revert, brings back one of b's earlier states.
       n: fc.nat(3),
     });
+    const first = (await admit(undefined, START)) ?? expect.fail();
     const codes = new Set<string>();
     const property = fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 4 }), async (steps) => {
-      let applied = (await admit(undefined, START)) ?? expect.fail();
+      let applied = first;
       for (const { edits, ownership, hasNamesake, n } of steps) {
         const [agents, before] = [hasNamesake ? [A1, B1, NAMESAKE] : [A1, B1], stateOf(applied, A1)];
         const files = Object.assign({ ...START, ...ofB(n) }, ...edits.map((it) => EDITS[it]));

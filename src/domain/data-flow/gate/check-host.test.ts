@@ -62,13 +62,17 @@ function sampleOf(
   const processors = [
     { id: "filter", signal: "logs" as const, incoming: count(accepted), outgoing: count(accepted) - count(filtered) },
   ];
-  const times = {
+  return {
+    receivers: flows.receivers,
+    exporters: flows.exporters,
+    processors,
     run: s > 0 ? "new" : "old",
     atMs: s * 1000,
     windowMs: length * 1000,
     uptimeMs: s > 0 ? s * 1000 : 1e7,
+    memoryBytes: mib * MIB,
+    restarts: 0,
   };
-  return { ...flows, ...times, processors, memoryBytes: mib * MIB, restarts: 0 };
 }
 
 const samplesOf = (script: Script, fromS: number, untilS: number, length: number): FlowSample[] =>
@@ -123,12 +127,18 @@ function run({
   };
   let check = startCheck(baseline, undefined);
   let s = 0;
+  const idleBaseline = idle && mustBaseline(at(0));
+  const reports = new Map<Script, FlowSample[]>();
+  const recent = (script: Script): FlowSample[] => {
+    const all = reports.get(script) ?? samplesOf(script, 0, untilS + 5, 5);
+    reports.set(script, all);
+    return all.filter(({ atMs }) => atMs > (s - 240) * 1000 && atMs <= s * 1000);
+  };
   while (s < untilS && check.state !== "regressed") {
     s += 5;
-    const recent = (script: Script): FlowSample[] => samplesOf(script, Math.max(0, s - 240), s, 5);
     const comparisonHosts = [
       ...(comparison === undefined ? [] : [{ baseline, isChanged: false, samples: recent(comparison) }]),
-      ...(idle === undefined ? [] : [{ baseline: mustBaseline(at(0)), isChanged: false, samples: recent(idle) }]),
+      ...(idle && idleBaseline ? [{ baseline: idleBaseline, isChanged: false, samples: recent(idle) }] : []),
     ];
     ({ check } = checkHost({ ...fixed, check, samples: recent(after), comparisonHosts, nowMs: s * 1000 }));
   }

@@ -49,6 +49,7 @@ function fromZdump(zone: Zone): Change[] {
 function readChanges(): { source: string; of: (zone: Zone) => readonly Change[] } {
   try {
     const all = new Map(ZONES.map((zone) => [zone, fromZdump(zone)]));
+    if (all.get("Europe/Berlin")?.length === 0) throw new Error("zdump has no zone data, or prints another format");
     return { source: "zdump of this system", of: (zone) => all.get(zone) ?? [] };
   } catch {
     const all = JSON.parse(readFileSync(committed, "utf8")) as Record<Zone, Change[]>;

@@ -97,7 +97,25 @@ function stretchesOf(timezone: string, nowMs: number): Stretch[] {
   return stretches;
 }
 
-const offsetAt = (zone: IANAZone, ms: number): number => zone.offset(ms) * MINUTE_MS;
+/** Offsets in minutes, by zone and step. Each lookup in a zone formats a date, which is slow. */
+const samples = new Map<string, number>();
+const MAX_SAMPLES = 10_000;
+
+function sampleAt(zone: IANAZone, step: number): number {
+  const key = `${zone.name} ${step}`;
+  const known = samples.get(key);
+  if (known !== undefined) return known;
+  if (samples.size >= MAX_SAMPLES) samples.clear();
+  const offset = zone.offset(step * STEP_MS);
+  samples.set(key, offset);
+  return offset;
+}
+
+function offsetAt(zone: IANAZone, ms: number): number {
+  const step = Math.floor(ms / STEP_MS);
+  const before = sampleAt(zone, step);
+  return (before === sampleAt(zone, step + 1) ? before : zone.offset(ms)) * MINUTE_MS;
+}
 
 /** The first instant of the offset that applies at `high`. */
 function changeBetween(zone: IANAZone, low: number, high: number): number {
