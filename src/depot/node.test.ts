@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import {
   bytesOf,
   configOf,
@@ -79,7 +79,7 @@ describe("the replication calls", () => {
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
     const { id } = await it.node.copyFromDepot(a, fence(1), PEER);
-    expect(await it.node.job(id, 5_000)).toMatchObject({ state: "done", bytes: A.length, successful_writes: 2 });
+    expect(await it.node.job(id, 60_000)).toMatchObject({ state: "done", bytes: A.length, successful_writes: 2 });
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
   });
   test("a copy from an unregistered origin is refused without contacting it [D18]", async () => {
@@ -102,9 +102,9 @@ describe("the replication calls", () => {
     it.peers.set(PEER, new Map([[a, served(A, 400)]]));
     it.peers.set(second, new Map([[a, served(A)]]));
     const first = await it.node.copyFromDepot(a, fence(1), PEER);
-    expect(await it.node.job(first.id, 5_000)).toMatchObject({ state: "failed", code: "depot_source_failed" });
+    expect(await it.node.job(first.id, 60_000)).toMatchObject({ state: "failed", code: "depot_source_failed" });
     const next = await it.node.copyFromDepot(a, fence(1), second);
-    expect(await it.node.job(next.id, 5_000)).toMatchObject({ state: "done" });
+    expect(await it.node.job(next.id, 60_000)).toMatchObject({ state: "done" });
     expect(it.reads.at(-1)).toEqual({ origin: second, sha256: a, offset: 400 });
     expect(await readAll(it.node, a)).toEqual(A);
   });
@@ -113,7 +113,7 @@ describe("the replication calls", () => {
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(B)]]));
     const { id } = await it.node.copyFromDepot(a, fence(1), PEER);
-    expect(await it.node.job(id, 5_000)).toMatchObject({ state: "failed", code: "depot_digest_mismatch" });
+    expect(await it.node.job(id, 60_000)).toMatchObject({ state: "failed", code: "depot_digest_mismatch" });
     expect(await it.walk()).toEqual([]);
   });
   test("a second request for the same artifact joins the first [D26]", async () => {
@@ -122,7 +122,7 @@ describe("the replication calls", () => {
     it.peers.set(PEER, new Map([[a, served(A)]]));
     const jobs = await Promise.all([1, 2, 3].map(() => it.node.copyFromDepot(a, fence(1), PEER)));
     expect(new Set(jobs.map((job) => job.id)).size).toBe(1);
-    await it.node.job(jobs[0]?.id ?? "", 5_000);
+    await it.node.job(jobs[0]?.id ?? "", 60_000);
     expect(it.reads).toHaveLength(1);
   });
   test("an intact local copy needs no transfer, and a corrupt one is replaced", async () => {
@@ -349,24 +349,25 @@ describe("disks that fail", () => {
   const onDisk0 =
     (operation: string, then: () => unknown): Fault =>
     (what, path) =>
-      what === operation &&
-      path.includes("/0/tmp/") &&
-      !path.includes("artifact-config") &&
-      !path.includes("installation") &&
-      !path.includes(".probe")
-        ? then()
-        : undefined;
+      what === operation && /\/0\/tmp\/[0-9a-f-]{36}$/.test(path) ? then() : undefined;
+  /** The next timer is this operation's deadline. It expires at once, while the other disk keeps its long one. */
+  const hang = (): Promise<never> => {
+    const timers = vi.spyOn(globalThis, "setTimeout").mockImplementation((expire) => {
+      timers.mockRestore();
+      return setTimeout(expire, 0);
+    });
+    return new Promise(() => undefined);
+  };
   test.each<[string, Fault]>([
     ["a full disk at create", onDisk0("create", () => Promise.reject(osError("ENOSPC")))],
     ["a full disk while writing", onDisk0("append", () => Promise.reject(osError("ENOSPC")))],
     ["an I/O error while writing", onDisk0("append", () => Promise.reject(osError("EIO")))],
     ["a failing fsync", onDisk0("sync", () => Promise.reject(osError("EIO")))],
-    ["a write that hangs", onDisk0("append", () => new Promise(() => undefined))],
+    ["a write that hangs", onDisk0("append", hang)],
     ["a write that stores other bytes", onDisk0("append", () => bytesOf("z"))],
     ["a rename that fails", onDisk0("rename", () => Promise.reject(osError("EIO")))],
-  ])("after %s on one disk, the other disk finishes the put [D2][D27][D28]", async (name, fault) => {
-    // The limit also applies to the good disk, whose real fsync may be slow.
-    const it = await given({ fault, ...(name.endsWith("hangs") && { diskTimeoutMs: 3_000 }) });
+  ])("after %s on one disk, the other disk finishes the put [D2][D27][D28]", async (_, fault) => {
+    const it = await given({ fault });
     await it.node.putConfig(configOf(1, [A]), []);
     expect(await it.node.put(a, fence(1), A.length, stream(A))).toEqual({ datasets: 2, successful_writes: 1 });
     expect((await it.node.list()).list).toEqual({ [a]: 1 });

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { eventually } from "../../test/support/eventually.ts";
+import { stopMonotonicClock } from "../../test/support/fakes/monotonic-clock.ts";
 import { WebSocketServer, type WebSocket } from "ws";
 import { createAgentClient, type AgentClient, type AgentClientOptions, type CustomSender } from "./agent-client.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "./codec.ts";
@@ -117,6 +118,7 @@ describe("an agent sends", () => {
   it("full state first, then changes, then only heartbeats", async () => {
     // The change follows the first message before any timer can fire.
     const onConnected = () => queueMicrotask(() => agent.update(["health"]));
+    stopMonotonicClock(); // or a pause of three heartbeats would end the connection
     const agent: AgentClient = start({ heartbeatIntervalMs: 60, onConnected });
     await eventually("a heartbeat", () => server.heard.length >= 3);
     expect(server.heard.slice(0, 3).map(partsOf)).toEqual([
@@ -209,6 +211,7 @@ describe("an agent sends", () => {
     });
     server.answer = ({ instanceUid, sequenceNum }) => (instanceUid === UID ? off(sequenceNum < 1n ? 1n : 0n) : {});
     const heardOf = (uid: string) => server.heard.filter(({ instanceUid }) => instanceUid === uid).length;
+    stopMonotonicClock(); // or a pause of three heartbeats would end the connection
     const witness = start({ heartbeatIntervalMs: 300, instanceUid: OTHER });
     start({ heartbeatIntervalMs: 60_000 });
     await eventually("one heartbeat", () => heardOf(UID) === 2);

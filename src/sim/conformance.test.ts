@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { eventually } from "../../test/support/eventually.ts";
+import { stopMonotonicClock } from "../../test/support/fakes/monotonic-clock.ts";
 import { WebSocketServer } from "ws";
 import { UPDATER_CAPABILITIES } from "../domain/brand.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "../protocol/codec.ts";
@@ -70,6 +71,7 @@ afterEach(async () => {
 });
 
 async function start(transport: Transport, more = ""): Promise<Simulation> {
+  stopMonotonicClock(); // or a pause of three heartbeats would end the connection
   const read = parseScenario(
     `heartbeat: 100ms\ngroups: [{name: h, hosts: 1, transport: ${transport}, step: 1ms, download: hash, components: [receivers/otlp]${more}}]`,
     "s.yaml",
@@ -186,7 +188,7 @@ describe.each(["websocket", "http"] as const)("a collector over %s", (transport)
 
   it("sends agent_disconnect when it stops, and so does its updater", async () => {
     const it = await start(transport);
-    await eventually("heartbeats", () => heard.collector.some(isHeartbeat));
+    await eventually("heartbeats", () => heard.collector.some(isHeartbeat) && heard.updater.length > 0);
     await it.stop();
     simulation = undefined;
     expect(heard.collector.at(-1)?.agentDisconnect).toBe(true);

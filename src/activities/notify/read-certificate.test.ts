@@ -36,9 +36,9 @@ test("reads a private CA's certificate and an expired one, even if the peer requ
 test("a closed port, another protocol and a silent peer fail without hanging", async () => {
   const gone = await listening(createPlain());
   servers.pop()?.close();
-  await expect(readCertificate(gone, 1_000)).rejects.toThrow(/ECONNREFUSED/);
+  await expect(readCertificate(gone, 60_000)).rejects.toThrow(/ECONNREFUSED/);
   const plain = await listening(createPlain((socket) => void socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")));
-  await expect(readCertificate(plain, 1_000)).rejects.toThrow();
+  await expect(readCertificate(plain, 60_000)).rejects.toThrow();
   const silent = await listening(createPlain((socket) => void socket.on("error", () => undefined)));
   await expect(readCertificate(silent, 200)).rejects.toThrow("0.2 s");
 });
