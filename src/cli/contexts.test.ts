@@ -1,5 +1,5 @@
 /** The contexts file, the precedence of settings, and that tokens are never printed. */
-import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -77,7 +77,8 @@ describe("the contexts file", () => {
     expect(broken).toMatchObject({ code: 2, err: expect.stringContaining("is not valid YAML") });
     expect(broken.err).not.toContain("planted-secret");
     const open = join(folder, "open.yaml");
-    await writeFile(open, "contexts: {}\n", { mode: 0o644 });
+    await writeFile(open, "contexts: {}\n");
+    await chmod(open, 0o644);
     const said = await myrctl(["config", "get-contexts"], { MYRIARCH_CONFIG: open });
     expect(said).toMatchObject({
       code: 2,

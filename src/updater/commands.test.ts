@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { stringify } from "yaml";
 import { mentioning } from "../../test/support/mentioning.ts";
+import { logOutput } from "../files/log-output.ts";
 import { openFailedHashes } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
 import { overridablePaths as keysOf } from "../domain/config/strict-yaml.ts";
@@ -36,6 +37,7 @@ beforeEach(() => {
   err = "";
   vi.spyOn(process.stdout, "write").mockImplementation((text) => ((out += String(text)), true));
   vi.spyOn(process.stderr, "write").mockImplementation((text) => ((err += String(text)), true));
+  vi.spyOn(logOutput("stderr"), "write").mockImplementation(() => undefined);
   configure({});
 });
 afterEach(() => {
@@ -288,7 +290,9 @@ describe("commands", () => {
       mkdirSync(join(root, "state"), { mode: 0o700 });
       mkdirSync(join(root, "install/versions/0.160.0"), { recursive: true });
       writeFileSync(join(root, "install/versions/0.160.0/otelcol-contrib"), "x");
-      chmodSync(root, 0o755);
+      for (const path of ["", "install", "install/versions", "install/versions/0.160.0"])
+        chmodSync(join(root, path), 0o755);
+      chmodSync(config, 0o644);
       process.seteuid?.(65_534);
       try {
         expect(await command("status", "--config", config)).toBe(1);

@@ -148,11 +148,11 @@ describe("a cache folder that cannot be used", () => {
     chmodSync(closed, 0o555);
     chmodSync(folder, 0o755);
     const module = new URL("./tuf-root.ts", import.meta.url).href;
+    // Root may write everywhere. It changes user after the import, because others may be unable to read the sources.
     const program = `import { fetchTrustedRoot } from ${JSON.stringify(module)};
+      if (process.getuid() === 0) process.setuid(65534);
       await fetchTrustedRoot(${JSON.stringify({ ...source, cacheFolder: join(closed, "tuf") })}).catch((e) => console.log(e.code, e.message));`;
-    // the superuser may write everywhere
-    const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
-    const child = spawnSync(process.execPath, ["--input-type=module", "-e", program], { ...account, encoding: "utf8" });
+    const child = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
     expect(child.stdout, child.stderr).toMatch(/^trusted_root_unreadable .*EACCES/);
   });
 

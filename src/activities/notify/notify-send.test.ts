@@ -196,7 +196,7 @@ describe("mail", () => {
     const plain = await createMailReceiver();
     expect((await refusal(post(plain.port, { security: "starttls" }))).failure.message).toContain("STARTTLS with 5");
     await plain.close();
-    const strange = await createMailReceiver({ disabledCommands: [] });
+    const strange = await createMailReceiver({ disabledCommands: [], logger: false });
     const why = (await refusal(post(strange.port, { security: "starttls" }))).failure;
     expect(why.code).toBe("notification_unreachable");
     expect([plain.got, strange.got]).toEqual([[], []]);

@@ -40,9 +40,9 @@ describe("init", () => {
     await writeFile(join(folder, ".gitconfig"), "[user]\nname = Ada\nemail = ada@example.com\n");
     const endpoint = "https://backend.example.com:4318/$&";
     const options = ["--force", "--trial", "--commit", "--endpoint", endpoint];
-    const env = { HOME: folder, PATH: process.env["PATH"] };
+    const env = { HOME: folder, PATH: process.env["PATH"], GIT_CONFIG_NOSYSTEM: "1" };
     expect(await myrctl(["init", folder, ...options], env)).toMatchObject({ code: 0, err: "" });
-    const { stdout } = await promisify(execFile)("git", ["status", "--porcelain", "--branch"], { cwd: folder });
+    const { stdout } = await promisify(execFile)("git", ["status", "--porcelain", "--branch"], { cwd: folder, env });
     expect(stdout).toBe("## main\n?? .gitconfig\n");
     expect(await myrctl(["validate", folder])).toMatchObject({ code: 0 });
     expect((await myrctl(["render", "--fleet", "linux", folder])).out).toContain(`endpoint: "${endpoint}"`);
@@ -172,7 +172,7 @@ describe("the CI files of the starter, with the one-file myrctl on the machine's
         "git init -q -b main .",
         "git config user.name Kim && git config user.email kim@example.com && git add -A && git commit -q -m one",
         "git update-ref refs/remotes/origin/main HEAD",
-        "sed -i 's/0.161.0/0.162.0/' fleets/linux.yaml && git commit -q -a -m two",
+        "sed 's/0.161.0/0.162.0/' fleets/linux.yaml >new && mv new fleets/linux.yaml && git commit -q -a -m two",
       ];
       await run(commits.join("\n"), {});
       const env = { GITHUB_BASE_REF: "main", CI_MERGE_REQUEST_DIFF_BASE_SHA: "HEAD~1" };

@@ -27,10 +27,11 @@ describe("the updater as PID 1", () => {
 /** Runs `program` under the real wrapper script. It is not PID 1, which does not affect signals or exit codes. */
 async function run(program: string, signals: NodeJS.Signals[] = []): Promise<{ code: number | null; said: string }> {
   const child = spawn("/bin/sh", ["-c", FIRST_PROCESS_SCRIPT, "myriarch-updater", process.execPath, "-e", program], {
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
   let said = "";
   const closed = once(child, "close");
+  child.stderr.resume(); // the shell reports a killed child there
   child.stdout.on("data", (part: Buffer) => {
     said += part.toString();
     const signal = part.toString().includes("next") ? signals.shift() : undefined;

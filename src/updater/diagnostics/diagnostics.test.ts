@@ -33,7 +33,7 @@ it("a report distinguishes empty and unreadable references from missing ones", a
   const path = await newPath();
   await writeFile(path, "x", { mode: 0 });
   const running = { A: "a", B: " ", C: "" };
-  const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
+  const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : { uid: process.getuid?.() };
   const values = {
     running,
     launch: { ...account, environment: { ...running, C: "c", D: "" } },

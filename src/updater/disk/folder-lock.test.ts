@@ -60,9 +60,6 @@ const HOLDER = `
   console.log("held");
   setInterval(() => undefined, 60_000);`;
 
-if (namespaceFlags === undefined)
-  console.warn("skipped: a holder in another container (unshare may not make a pid namespace here)");
-
 describe.skipIf(namespaceFlags === undefined)("a holder in another container", () => {
   it("keeps the lock while it runs, and loses it when it is killed", async () => {
     const lib = new URL("folder-lock.ts", import.meta.url).href;
@@ -70,14 +67,13 @@ describe.skipIf(namespaceFlags === undefined)("a holder in another container", (
     const child = spawn("unshare", [...(namespaceFlags ?? []), ...inside], {
       stdio: ["ignore", "pipe", "inherit"],
     });
-    const exited = once(child, "exit");
+    const closed = once(child, "close");
     await once(child.stdout, "data");
     const pid = (JSON.parse(readFileSync(join(root, "lock"), "utf8")) as { pid: number }).pid;
     await expect(lockFolder(root)).rejects.toThrow(new RegExp(`^(?=.*\\b${pid}\\b).*container`));
 
     child.kill("SIGKILL");
-    await exited;
-    await once(child.stdout, "close"); // the pipe closes only when the holder has exited too
+    await closed; // the pipe closes only when the holder has exited too
     const lock = await lockFolder(root);
     expect(existsSync(join(root, "lock"))).toBe(true);
     await lock.release();

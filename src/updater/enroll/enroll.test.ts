@@ -1,6 +1,6 @@
 /** The parts of enrollment that need no systemd. test/host runs the whole command. */
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -60,7 +60,8 @@ it("the built-in public trusted root can be loaded by the verifier", async () =>
 it.skipIf(process.platform === "win32")("undoes changes to files, also when one undo fails", async () => {
   const folder = await newFolder();
   const [token, link] = [join(folder, "token"), join(folder, "link")];
-  await writeFile(token, "old", { mode: 0o640 });
+  await writeFile(token, "old");
+  await chmod(token, 0o640);
   await symlink(token, link);
   const state = async () => [await readFile(token, "utf8"), (await stat(token)).mode & 0o777];
   const changes = new Changes();

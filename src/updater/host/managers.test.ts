@@ -1,5 +1,5 @@
 /** Service managers, tested by the command lines that they run. */
-import type { ChildProcess } from "node:child_process";
+import { spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -206,7 +206,8 @@ describe("a systemd service", () => {
     rmSync(root, { recursive: true });
   });
 
-  it("has the groups, capabilities, folder and expanded command line of its unit", async () => {
+  it("has the groups, capabilities, folder and expanded command line of its unit", async ({ skip }) => {
+    skip(spawnSync("getent", ["group", "root"]).status !== 0, "needs getent and a group named root");
     const output = [
       "User=nobody",
       "Group=7",

@@ -14,7 +14,6 @@ const log = {
 beforeEach(() => void (said.length = 0));
 
 const absent = absentNotifyTool();
-if (absent !== undefined) console.warn(`skipped: telling systemd needs ${absent}`);
 
 describe.skipIf(absent !== undefined)("notifications to a real socket", () => {
   let socket: NotifySocket;

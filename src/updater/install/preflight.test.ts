@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   chownSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -153,16 +154,18 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
     environment: { TOKEN: "t", PATH: "/usr/bin:/bin" },
   });
   const root0 = process.getuid?.() === 0;
-  if (!root0) console.warn("skipped: only root can become the supervisor's account");
+  const hasSetpriv = ["/usr/bin/setpriv", "/bin/setpriv"].some((path) => existsSync(path));
 
-  it.skipIf(!root0).each<[string, Partial<ServiceAccount>, string, string]>([
+  it.runIf(root0 && hasSetpriv).each<[string, Partial<ServiceAccount>, string, string]>([
     ["its group alone", {}, "", "refused"],
     ["its supplementary groups", { groups: [4] }, " 4", "secret"],
     ["its ambient capabilities", { capabilities: ["dac_read_search"] }, "", "secret"],
   ])("runs with that user, its environment and %s, with any provider [U71]", async (_, more, groups, read) => {
     chmodSync(root, 0o755);
-    writeFileSync(join(root, "otelcol"), teller, { mode: 0o755 });
-    writeFileSync(join(root, "root-only"), "secret", { mode: 0o640 });
+    writeFileSync(join(root, "otelcol"), teller);
+    chmodSync(join(root, "otelcol"), 0o755);
+    writeFileSync(join(root, "root-only"), "secret");
+    chmodSync(join(root, "root-only"), 0o640);
     chownSync(join(root, "root-only"), 0, 4);
     const effectiveConfig = config("token: ${file:/etc/shadow}\n");
     const account = { ...nobody(), ...more };

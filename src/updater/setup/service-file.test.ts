@@ -34,7 +34,6 @@ const asService = () => settingsOf({ manager: "systemd", service: "opampsupervis
 const asChild = () => settingsOf({ manager: "process", command: ["/bin/true"] });
 
 const absent = spawnSync("systemd-analyze", ["--version"]).error !== undefined;
-if (absent) console.warn("skipped: judging units needs systemd-analyze");
 
 /** The output of `systemd-analyze verify` for the updater's unit and the supervisor's unit with its drop-ins. */
 function judged(settings: UpdaterSettings): string {

@@ -8,6 +8,11 @@ import { expect, test } from "vitest";
 import { myrctl } from "../../../../test/support/myrctl.ts";
 
 const run = promisify(execFile);
+const isInstalled = (shell: string): Promise<boolean> =>
+  run("sh", ["-c", `command -v ${shell}`]).then(
+    () => true,
+    () => false,
+  );
 const completed = async (...words: string[]): Promise<string[]> => {
   const { out } = await myrctl(["__complete", "--", ...words], { MYRIARCH_DATA: "/nowhere", HOME: "/nowhere" });
   return out.split("\n").flatMap((line) => line.split("\t")[0] || []);
@@ -42,7 +47,8 @@ test("every completion has a help line", async () => {
   for (const line of out.trimEnd().split("\n")) expect(line).toMatch(/^[a-z-]+\t\S/);
 });
 
-test("the bash script passes the words up to the cursor to myrctl, and offers its candidates", async () => {
+test("the bash script passes the words up to the cursor to myrctl, and offers its candidates", async ({ skip }) => {
+  skip(!(await isInstalled("bash")), "bash is not installed");
   const folder = await mkdtemp(join(tmpdir(), "completion-"));
   try {
     const { out: script } = await myrctl(["completion", "bash"]);
@@ -59,11 +65,7 @@ test("the bash script passes the words up to the cursor to myrctl, and offers it
 test.for(["zsh", "fish"])("%s accepts its completion script", async (shell, { skip }) => {
   const { out } = await myrctl(["completion", shell]);
   expect(out).toContain("myrctl __complete -- ");
-  const isThere = await run("sh", ["-c", `command -v ${shell}`]).then(
-    () => true,
-    () => false,
-  );
-  skip(!isThere, `${shell} is not installed`);
+  skip(!(await isInstalled(shell)), `${shell} is not installed`);
   const folder = await mkdtemp(join(tmpdir(), "completion-"));
   try {
     await writeFile(join(folder, "script"), out);
