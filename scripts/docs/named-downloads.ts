@@ -21,7 +21,7 @@ const PATTERNS: readonly [DownloadKind, string][] = [
 ];
 
 const ADDRESS = /https?:\/\/[\w.-]+(?:\/[\w%./@+-]*[\w/])?/g;
-const FILE_ADDRESS = /\/download\b|\/\/(?:raw|dl|get|tuf)[.-]|\.(?:deb|rpm|msi|exe|tgz|gz|xz|zip|sh)$/;
+const FILE_ADDRESS = /\/download\b|\/temporalio$|\/\/(?:raw|dl|get|tuf)[.-]|\.(?:deb|rpm|msi|exe|tgz|gz|xz|zip|sh)$/;
 const FETCHING_COMMAND = /\b(?:curl|wget|Invoke-WebRequest|git clone|helm repo add|kubectl apply)\b/;
 /** The user's own hosts and builds. */
 const OWN = /\bexample\b|\/\/(?:[\w-]+|127\.0\.0\.1)(?:\/|$)|^(?:myriarch|otelcol-managed):/;

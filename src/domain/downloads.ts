@@ -51,6 +51,11 @@ export const DOWNLOADS: readonly Download[] = [
     evidence:
       "https://github.com/sigstore/sigstore-js/blob/58ff27b5dc00348b11b3637242828cf8b079484e/packages/tuf/src/index.ts",
   },
+  {
+    kind: "address",
+    name: "https://github.com/temporalio",
+    evidence: "https://github.com/justin-yan/pybin/blob/7459be802a40a28a91cc390670c482e5808b3716/tools/temporal-test-server.yaml",
+  },
 
   { kind: "image", name: "otel/opentelemetry-collector-contrib:0.161.0", evidence: VENDOR_GUIDE },
   {
