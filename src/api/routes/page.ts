@@ -23,6 +23,8 @@ export const pageRoutes =
       wildcard: false,
       dotfiles: "deny",
       preCompressed: true,
+      // Each file gets its own routes, and its compressed copies are served under those.
+      globIgnore: ["**/*.br", "**/*.gz"],
       setHeaders: (reply, path) => void reply.header("cache-control", path.includes("/assets/") ? FOR_EVER : ASK_AGAIN),
     });
     routePages(app, (_request, reply) => reply.sendFile("index.html"));
