@@ -58,7 +58,7 @@ async function launchInstalled(program, args) {
   const file = join(ROOT, "lib", "bin", `${program}.js`);
   if (!existsSync(file))
     return fail(`${file} is missing, because the package was packed or installed from Git with scripts turned off`);
-  if (!(await hasPrerequisites("lib", program, args))) return;
+  if (!(await hasPrerequisites("lib", program, args))) return undefined;
   const { isRecentNode, NODE_VERSION, nodePackage } = await import("./pinned-node.mjs");
   if (program === "myrctl" || isRecentNode(process.versions.node)) return import(pathToFileURL(file).href);
   const needs = `${program} needs Node.js ${NODE_VERSION} or later, and this is ${process.version}`;

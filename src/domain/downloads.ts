@@ -54,7 +54,8 @@ export const DOWNLOADS: readonly Download[] = [
   {
     kind: "address",
     name: "https://github.com/temporalio",
-    evidence: "https://github.com/justin-yan/pybin/blob/7459be802a40a28a91cc390670c482e5808b3716/tools/temporal-test-server.yaml",
+    evidence:
+      "https://github.com/justin-yan/pybin/blob/7459be802a40a28a91cc390670c482e5808b3716/tools/temporal-test-server.yaml",
   },
 
   { kind: "image", name: "otel/opentelemetry-collector-contrib:0.161.0", evidence: VENDOR_GUIDE },

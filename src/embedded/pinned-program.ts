@@ -90,7 +90,7 @@ async function fetchFromArchive(pin: PinnedProgram, target: string, context: Ins
   const entries = extract();
   const keepProgram = async (): Promise<void> => {
     for await (const entry of entries) {
-      const { name, type, size = 0 } = entry.header;
+      const { name, type, size } = entry.header;
       if (type !== "file" || basename(name) !== pin.program || size > MAX_BYTES) entry.resume();
       else await pipeline(entry, createWriteStream(target, { flush: true }));
     }

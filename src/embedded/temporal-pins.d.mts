@@ -11,9 +11,9 @@ export type PinnedProgram = {
   platforms: Readonly<Record<string, { wheel: string; program: string }>>;
 };
 
-export const TEMPORAL: PinnedProgram;
-export const TEMPORAL_TEST_SERVER: PinnedProgram;
-export const CONDA_TEMPORAL: { name: string; version: string; server: string };
+export declare const TEMPORAL: PinnedProgram;
+export declare const TEMPORAL_TEST_SERVER: PinnedProgram;
+export declare const CONDA_TEMPORAL: { name: string; version: string; server: string };
 export function cachedPath(pin: PinnedProgram, env: NodeJS.ProcessEnv): string;
 export function archiveUrl(
   pin: PinnedProgram,
