@@ -6,11 +6,23 @@ import { LongestFirst } from "./test/support/setup/longest-first.ts";
 // Compilation is half the startup time of the programs that tests spawn, so they all inherit this cache.
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url));
 
+/** Trades memory for CPU. With V8's defaults, a worker spends a seventh of its time collecting garbage and recompiling. */
+const ROOMY_HEAP = [
+  "--initial-old-space-size=768",
+  "--min-semi-space-size=32",
+  "--no-flush-bytecode",
+  "--no-memory-reducer",
+];
+
 /**
  * Workers share modules between test files, because loading them takes longer than most files' tests. Node.js loads
  * them as in production. Each file must undo its changes to the process, and `vi.mock` is not available.
  */
-const SHARED_MODULES = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
+const SHARED_MODULES = {
+  isolate: false,
+  execArgv: MACHINE_SIZE.isSmall ? [] : ROOMY_HEAP,
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+};
 
 /**
  * Projects without this setup file connect only to loopback or containers, and some need the machine's proxy to fetch
@@ -22,7 +34,7 @@ const NO_PROXY = "test/support/setup/no-proxy.ts";
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    setupFiles: ["name-file", "measure-cpu", "own-contexts", "stalls", "hold-output"].map(
+    setupFiles: ["no-source-maps", "name-file", "measure-cpu", "own-contexts", "stalls", "hold-output"].map(
       (name) => `test/support/setup/${name}.ts`,
     ),
     silent: process.env["MYRIARCH_TEST_LOGS"] ? false : "passed-only",

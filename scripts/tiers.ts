@@ -1,4 +1,6 @@
 /** The test tiers and the groups that run them (docs/internals/testing.md). */
+import { availableParallelism } from "node:os";
+import { MACHINE_SIZE } from "./testing/machine-size.ts";
 import { NEEDS } from "./testing/requirements.ts";
 
 export type Tier = {
@@ -163,17 +165,23 @@ const project = (name: string, load: number, ...args: string[]): Tier => ({
  * Defines the tier `NAME-system`, the project's late and slow parts, and `NAME-core` (the remaining files). The tier `NAME` has
  * all of them, so that a file can be run without knowing its part.
  */
-function split(name: string, load: number): Record<string, Tier> {
+function split(name: string, load: number, core: Partial<Tier> = {}): Record<string, Tier> {
   const parts = [
     ...Object.entries(SYSTEM_FILES).map(([project, files]) => ({ tier: `${project}-system`, project, files })),
     ...Object.entries(PARTS).map(([tier, part]) => ({ tier, ...part })),
   ].filter((part) => part.project === name);
   return {
     [name]: project(name, load),
-    [`${name}-core`]: project(name, load, ...parts.flatMap(({ files }) => files.map((file) => `--exclude=${file}`))),
+    [`${name}-core`]: {
+      ...project(name, load, ...parts.flatMap(({ files }) => files.map((file) => `--exclude=${file}`))),
+      ...core,
+    },
     ...Object.fromEntries(parts.map(({ tier, files }) => [tier, project(name, load, ...files)])),
   };
 }
+/** Each worker loads and compiles the product again. On two cores that are already busy, fewer are faster. */
+const atMost = (workers: number): Partial<Tier> =>
+  availableParallelism() > 2 || MACHINE_SIZE.isSmall ? {} : { env: { VITEST_MAX_WORKERS: String(workers) } };
 const inBox = (...files: string[]): Tier => ({
   ...project("containers", 1, ...files),
   wrapper: "test/containers/support/box.ts",
@@ -182,9 +190,10 @@ const chaos = (args: string, load: number): Tier => ({ run: { program: ["chaos/m
 
 export const TIERS: Readonly<Record<string, Tier>> = {
   check: { run: { program: ["scripts/check.ts", "--no-units"] }, load: 2 },
-  ...split("unit", 1.25),
-  ...split("workflow", 1),
-  ...split("integration", 1.75),
+  // The three tiers of `npm test` run side by side, so that unit tests use the time in which the others wait.
+  ...split("unit", 1.25, { load: 0.75 }),
+  ...split("workflow", 1, { load: 0.5, ...atMost(1) }),
+  ...split("integration", 1.75, { load: 1.25, ...atMost(3) }),
   "unit-root": { ...project("unit", 1, ...ROOT_FILES), needs: ["root"] },
   "new-user-test": { run: { program: ["scripts/as-new-user.ts", "npm", "test"] }, load: Infinity },
   "own-tour": { ...project("e2e", 1, "test/e2e/tour.test.ts"), env: { TOUR_ACCOUNT: "own" } },

@@ -19,29 +19,32 @@ export function listProcesses(): ListedProcess[] {
   if (process.platform !== "linux") return [];
   return readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
-    .flatMap((name) => {
-      const stat = readProc(Number(name), "stat");
-      const [state, parent, ...rest] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-      const started = rest[17];
-      if (started === undefined) return [];
-      return {
-        pid: Number(name),
-        parent: Number(parent),
-        started: Number(started),
-        key: `${name}/${started}`,
-        hasEnded: state === "Z" || state === "X",
-        cpuSeconds: rest.slice(9, 13).reduce((sum, ticks) => sum + Number(ticks), 0) / TICKS_PER_SECOND,
-      };
-    })
+    .flatMap((name) => readProcess(Number(name)) ?? [])
     .toSorted((a, b) => a.started - b.started || a.pid - b.pid);
 }
 
-/** The CPU time that the processes `roots` and all their descendants have used so far. */
-export function cpuSecondsBelow(roots: readonly number[], all: readonly ListedProcess[]): number {
-  const family = new Set(roots);
-  for (const { pid, parent } of all) if (family.has(parent)) family.add(pid);
-  return all.reduce((sum, { pid, cpuSeconds }) => sum + (family.has(pid) ? cpuSeconds : 0), 0);
+function readProcess(pid: number): (ListedProcess & { started: number }) | undefined {
+  const stat = readProc(pid, "stat");
+  const [state, parent, ...rest] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const started = rest[17];
+  if (started === undefined) return undefined;
+  return {
+    pid,
+    parent: Number(parent),
+    started: Number(started),
+    key: `${pid}/${started}`,
+    hasEnded: state === "Z" || state === "X",
+    cpuSeconds: rest.slice(9, 13).reduce((sum, ticks) => sum + Number(ticks), 0) / TICKS_PER_SECOND,
+  };
 }
+
+/** The processes that the main thread of `pid` has started. Reading these is much cheaper than listing all. */
+export const childrenOf = (pid: number): number[] =>
+  (readProc(pid, `task/${pid}/children`).match(/\d+/g) ?? []).map(Number);
+
+/** The CPU time that the processes `roots` and their descendants have used so far. */
+export const cpuSecondsBelow = (roots: readonly number[]): number =>
+  roots.reduce((sum, pid) => sum + (readProcess(pid)?.cpuSeconds ?? 0) + cpuSecondsBelow(childrenOf(pid)), 0);
 
 /** Empty when the process has ended or belongs to another user. */
 export function readProc(pid: number, file: string): string {

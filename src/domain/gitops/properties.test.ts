@@ -341,8 +341,8 @@ function renderAll({ objects, samples }: Verdict): Record<string, string> {
   return Object.fromEntries([...texts].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** A failure prints its seed; on a slow machine there are fewer runs, and shrinking ends in time. */
-const BOUNDS = { interruptAfterTimeLimit: 9_000 };
+/** A failure prints its seed. The limit ends its shrinking before the test times out. */
+const BOUNDS = { interruptAfterTimeLimit: 100_000, markInterruptAsFailure: true };
 
 describe("any valid repository", () => {
   test("is accepted, and renders to the same bytes twice, in any order of keys, files and documents, in any style", () => {

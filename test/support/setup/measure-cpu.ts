@@ -2,19 +2,17 @@
 import { appendFileSync } from "node:fs";
 import { afterAll, expect, inject } from "vitest";
 import { CPU_VARIABLE } from "../../../scripts/testing/counts.ts";
-import { cpuSecondsBelow, listProcesses, readProc } from "../../../scripts/testing/processes.ts";
+import { childrenOf, cpuSecondsBelow, readProc } from "../../../scripts/testing/processes.ts";
 import { unreapedCpuSeconds } from "../cpu-time.ts";
 import type { ServiceAddresses } from "./services.ts";
 
 function usedSeconds(): number {
-  const all = listProcesses();
   const servers = inject("services") as ServiceAddresses[] | undefined;
   const folder = servers?.[Number(process.env["VITEST_POOL_ID"]) - 1]?.dataDir;
   // The global setup starts the servers, so they are siblings of the worker.
-  const own = all.filter(
-    ({ pid, parent }) => folder !== undefined && parent === process.ppid && readProc(pid, "cmdline").includes(folder),
-  );
-  return cpuSecondsBelow([process.pid, ...own.map(({ pid }) => pid)], all) + unreapedCpuSeconds();
+  const own =
+    folder === undefined ? [] : childrenOf(process.ppid).filter((pid) => readProc(pid, "cmdline").includes(folder));
+  return cpuSecondsBelow([process.pid, ...own]) + unreapedCpuSeconds();
 }
 
 const output = process.env[CPU_VARIABLE];

@@ -56,7 +56,7 @@ export async function startOne(): Promise<{ addresses: ServiceAddresses; stop():
     log: (line) => console.error(line),
     env: {}, // ignore the developer's DATABASE_URL and TEMPORAL_ADDRESS
     // fsync is not needed: tests kill only processes, so written data survives in the page cache.
-    postgresSettings: { fsync: "off" },
+    postgresSettings: { fsync: "off", full_page_writes: "off" },
     temporalSettings: TEMPORAL_SETTINGS,
   });
   const { databaseUrl, temporalAddress, temporalUiUrl = "" } = services;
