@@ -3,7 +3,6 @@
  * so the rollout is paused. After the loss of Temporal's database, the namespace has a new ID, and rollouts continue.
  */
 import { isGrpcServiceError, type Client } from "@temporalio/client";
-import { isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
@@ -32,7 +31,7 @@ export async function noteRunning(
 export async function pauseIfDeleted({ pool, client, now }: Deps, name: RolloutName): Promise<void> {
   const mark = await readWorkflowMark(pool, name);
   if (mark === undefined || mark.namespaceId !== (await readNamespaceId(client))) return;
-  const reason = "its workflow was deleted in Temporal, possibly with an unhandled stop signal";
+  const reason = `the workflow of ${name.fleet}/${name.n} was deleted in Temporal, possibly with an unhandled stop signal`;
   await transaction(pool, (tx) =>
     changeRollout(
       tx,
@@ -45,7 +44,7 @@ export async function pauseIfDeleted({ pool, client, now }: Deps, name: RolloutN
 
 /** A closed run is searched again by every worker, so its wave pauses the rollout only once. */
 export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName, closedRun?: string): Promise<void> {
-  const reason = "the workflow of its wave was deleted in Temporal, possibly with an unhandled cancellation";
+  const reason = `the workflow of a wave of ${name.fleet}/${name.n} was deleted in Temporal, possibly with an unhandled cancellation`;
   const key = `deleted-wave:${name.fleet}/${name.n}/${closedRun}`;
   await transaction(pool, async (tx) => {
     if (closedRun === undefined || (await remember(tx, key, "system", "rollout.pause", {}, now())))
@@ -53,10 +52,10 @@ export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName
   });
 }
 
-/** Returns whether it paused the rollout. A rollback is not paused. */
+/** Returns whether it paused the rollout. */
 async function pause(tx: Db, row: RolloutRow, reason: string, now: Date): Promise<boolean> {
-  if (isFinalState(row.state) || row.ending !== null || row.holds.operator !== undefined) return false;
-  await applyEvent(tx, row, { is: "held", holds: { operator: { at: now.toISOString(), by: "system", reason } } }, now);
+  const event = { is: "workflow_deleted", entry: { at: now.toISOString(), by: "system", reason } } as const;
+  if (!(await applyEvent(tx, row, event, now))) return false;
   await notePaused(tx, row, reason, now);
   const entry = { principal: "system", action: "rollout.pause", object: `rollout/${row.fleet}/${row.n}` };
   await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason } }, now);

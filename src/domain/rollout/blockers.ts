@@ -33,6 +33,7 @@ export type BlockerKind =
   | "offline"
   | "short_window"
   | "restore"
+  | "deleted_workflow"
   | "catch_up_threshold"
   | "wave"
   | "blocked"
@@ -73,6 +74,8 @@ export const RULES: Record<BlockerKind, Rule> = {
   offline: rule("offline hosts", CHANGES, "resume", "none"),
   short_window: rule("windows too short", UPDATES, "resume", "none"),
   restore: rule("database restored", INTENTS, "resume", "none"),
+  // A manual pause may have been deleted with the workflow.
+  deleted_workflow: rule("workflow deleted", INTENTS, "resume", "successor"),
   threshold: rule("failure threshold exceeded", [...CHANGES, "rollback"], "override", "change"),
   catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "none"),
   approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),
@@ -108,11 +111,16 @@ export type Blockable = {
 /** The principal that sets the `operator` hold after a restore. */
 export const RESTORE_PRINCIPAL = "after-restore";
 
+const SERVER_PAUSES = { window: "short_window", offline: "offline", deleted: "deleted_workflow" } as const;
+/** 0.5.0 stored no cause for a deleted workflow, and early releases none for offline hosts. */
+const releasedCauseOf = ({ reason }: HoldEntry): "deleted" | "offline" =>
+  reason.includes("was deleted in Temporal") ? "deleted" : "offline";
+
 /** The released hold names `operator` and `threshold` each stand for several kinds. */
 export function kindOfHold({ kind, holds }: Blockable, hold: Hold): BlockerKind {
   if (hold === "threshold" && kind === "catch_up") return "catch_up_threshold";
   if (hold !== "operator") return hold;
-  if (holds.operator?.by === "system") return holds.operator.cause === "window" ? "short_window" : "offline";
+  if (holds.operator?.by === "system") return SERVER_PAUSES[holds.operator.cause ?? releasedCauseOf(holds.operator)];
   return holds.operator?.by === RESTORE_PRINCIPAL ? "restore" : hold;
 }
 
@@ -192,4 +200,4 @@ export const describeBlockers = (blockers: readonly Blocker[]): string =>
       return PAUSES.includes(kind) ? `paused by ${by}${why}` : `${RULES[kind].name}${why}`;
     })
     .join("; ");
-const PAUSES: readonly BlockerKind[] = ["operator", "offline", "short_window", "restore"];
+const PAUSES: readonly BlockerKind[] = ["operator", "offline", "short_window", "restore", "deleted_workflow"];

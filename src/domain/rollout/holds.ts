@@ -42,7 +42,7 @@ export type HoldEntry = {
    * For the `operator` hold: why the server paused the rollout. It is kept when a user pauses too, because `resume`
    * resets that wait.
    */
-  cause?: "window" | "offline";
+  cause?: "window" | "offline" | "deleted";
   /** For the `threshold` hold: true if the reason starts with what happened to a host. */
   namesCause?: boolean;
   /** For the `no_evidence` hold: what is missing. Releases up to 0.3.0 did not record it. */

@@ -2,7 +2,7 @@
  * Every change of a rollout's state, holds and ending. The store has one writer for them, which applies these
  * transitions. Times are in milliseconds since 1970.
  */
-import { clearedHolds, holdsOfRollback, kindOfHold } from "./blockers.ts";
+import { clearedHolds, holdsAgainst, holdsOfRollback, kindOfHold } from "./blockers.ts";
 import type { Derived } from "./derive-state.ts";
 import { isHeld, withoutHold, type Hold, type HoldEntry, type Holds } from "./holds.ts";
 import { isFinalState, type Ending, type FinalState, type RolloutState } from "./phases.ts";
@@ -52,6 +52,8 @@ export type RolloutEvent =
   | { is: "rollback_begun"; entry: HoldEntry }
   /** The rollback of the older rollout `by` undoes this one too. */
   | { is: "undone"; by: string; entry: HoldEntry }
+  /** Replaces a pause that blocks only some offers. A rollback is not paused. */
+  | { is: "workflow_deleted"; entry: HoldEntry }
   | { is: "derived"; derived: Derived; wave: number | null }
   | { is: "ended"; outcome: FinalState; reason: string }
   | { is: "recounted"; reason: string };
@@ -68,6 +70,11 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
     case "paused": {
       const cause = kindOfHold(it, "operator") === "offline" ? "offline" : holds.operator?.cause;
       return { holds: { ...holds, operator: { ...event.entry, ...(cause && { cause }) } } };
+    }
+    case "workflow_deleted": {
+      const isStopped = holdsAgainst(it, "rollback").operator !== undefined;
+      if (!isOpen || it.ending !== null || isStopped) return undefined;
+      return { holds: { ...holds, operator: { ...event.entry, cause: "deleted" } } };
     }
     case "paused_by_restore": {
       const isReplaced = holds.operator === undefined || kindOfHold(it, "operator") === "restore";

@@ -4,6 +4,7 @@ import type { WorkflowHandle } from "@temporalio/client";
 import proto, { type temporal } from "@temporalio/proto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { arrayFromPayloads, defaultPayloadConverter } from "@temporalio/common";
+import { offerBatch } from "../../../src/activities/rollout/open-offers.ts";
 import { mayHaveUnhandledSignal } from "../../../src/activities/rollout/unhandled-signals.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import { transaction } from "../../../src/store/database.ts";
@@ -578,6 +579,27 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     await withoutWorker(deleteWorkflow);
     await letHostsAnswer("c");
     await world.state(0, "paused");
+    await world.until("c has caught up", async () => (await world.rollout(0)).counts.succeeded === 2);
+    await world.hosts.add("d", "0.160.0");
+    await world.until("d is planned", async () => (await world.targets(0)).some(({ hostName }) => hostName === "d"));
+    const scope = { fleet: world.fleet, n, k: null, direction: "forward" } as const;
+    await transaction(world.pool, (tx) => offerBatch(tx, scope, 10, new Date(), async () => null));
+    const offers = await world.pool.query("select from offers where host = $1", [world.hosts.find("d").uid]);
+    expect(offers.rowCount).toBe(0);
+    await world.control("resume", {}, 0);
+    await world.until("d has caught up", async () => (await world.hosts.versions())["0.161.0"] === 4);
+  });
+
+  test("that may have been deleted also pauses the next commit's rollout", async () => {
+    await startSilent();
+    await withoutWorker(deleteWorkflow);
+    await letHostsAnswer("a", "b");
+    await world.state(1, "paused");
+    await world.commit("0.161.0", oneAtATime, {}, { verbosity: "detailed" });
+    const next = await world.state(2, "paused", "succeeded");
+    expect(next).toMatchObject({ state: "paused", holds: { operator: { cause: "deleted" } } });
+    await world.control("resume", {}, 2);
+    await world.state(2, "succeeded");
   });
 
   test("a termination cancels the running wave, which pauses nothing, also after a reset", async () => {

@@ -90,7 +90,7 @@ export function markStop(stored: Stop, state: Compared): Stop[] {
   const kept = carriedOf(
     stop,
     own === undefined ? state : { ...state, hosts, goodOf: ownGoodOf },
-    stop.by !== "system",
+    stop.by !== "system" || stop.kind === "pause",
   );
   const rest = {
     version: kept.version === null ? stop.version : null,
@@ -221,7 +221,7 @@ function describeStop({ rollout, kind, by, reason, warning, version, configs, is
   return [stop, warning ?? [], doubt].flat().join("; ");
 }
 
-/** The holds that a successor starts with. `pause`: an operator's pause of the rollout that it replaces. */
+/** The holds that a successor starts with. `pause`: the pause of the rollout that it replaces. */
 export function inheritedHolds(stops: readonly Stop[], pause: HoldEntry | null): Holds {
   const carried = stops.filter(
     ({ isCarried, at, kind, losses }) =>
@@ -229,7 +229,14 @@ export function inheritedHolds(stops: readonly Stop[], pause: HoldEntry | null):
   );
   const last = carried.at(-1);
   return {
-    ...(pause !== null && { operator: { at: pause.at, by: pause.by, reason: pause.reason } }),
+    ...(pause !== null && {
+      operator: {
+        at: pause.at,
+        by: pause.by,
+        reason: pause.reason,
+        ...(pause.by === "system" && { cause: "deleted" }),
+      },
+    }),
     ...(last !== undefined && {
       earlier_stop: { at: last.at, by: last.by, reason: [...new Set(carried.map(describeStop))].join("; ") },
     }),
