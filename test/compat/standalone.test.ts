@@ -16,8 +16,9 @@ import { answerTo, comparable, type Answer } from "./support/answers.ts";
 import { exchange, secretOf } from "./support/credentials.ts";
 import { FILTER_ALL, readDelivery, untilDelivering, type Delivery } from "./support/delivery.ts";
 import { INSTALLED_HOST, WAITING_HOST } from "./support/enrolled-host.ts";
+import { AWAITING_USER, checksOf, targetsOf } from "./support/gate.ts";
 import { DEPARTED_HOST, POD, podRoot } from "./support/pod.ts";
-import { isFormat3, isFormat4, readJsonFixture, standaloneReleases } from "./support/releases.ts";
+import { isFormat3, isFormat4, isFormat5, readJsonFixture, standaloneReleases } from "./support/releases.ts";
 import {
   agentOn,
   agentsOf,
@@ -51,12 +52,16 @@ const SINCE_0_4 = {
   "spent/2": "succeeded",
   "pay-db/2": "succeeded",
 };
-/** The fleets with traffic, and those of teams. Only their configuration changes. */
-const KEEP_THEIR_VERSION = /^(declared|dropping|forecast|spent|losing|pay-|shop-)/;
+const SINCE_0_5 = { ...AWAITING_USER, "deleted/2": "paused operator", "vanished/2": "paused operator" };
+/** The rollouts whose data flow checks are decided after the upgrade, without a user. */
+const UNDECIDED = new Set(["passing/2", "failing/2", "outage/2", "overdue/2"]);
+/** The fleets with traffic, and those of teams. They have tests of their own. */
+const OTHER_FLEETS = /^(declared|dropping|forecast|spent|losing|pay-|shop-)/;
+const GATE_FLEETS = new Set([...Object.keys(AWAITING_USER), ...UNDECIDED, "drifted/0"].map((it) => it.split("/")[0]));
 
 describe.each(standaloneReleases())("an upgrade of a standalone installation from %s", (release) => {
   const closers: (() => Promise<unknown>)[] = [];
-  const recordedStates = { ...BLOCKED, ...(isFormat4(release) && SINCE_0_4) };
+  const recordedStates = { ...BLOCKED, ...(isFormat4(release) && SINCE_0_4), ...(isFormat5(release) && SINCE_0_5) };
   const startedAt = new Date().toISOString();
   let it: Standalone;
   let lastCommit = Promise.resolve();
@@ -67,12 +72,14 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   });
 
   const laterRollouts = async (): Promise<object> =>
-    Object.fromEntries(Object.entries(await rolloutStates(it)).filter(([name]) => !name.endsWith("/1")));
+    Object.fromEntries(
+      Object.entries(await rolloutStates(it)).filter(([name]) => !name.endsWith("/1") && !UNDECIDED.has(name)),
+    );
   /** The collectors that run this version, by host name without its number. */
   const running = async (version: string): Promise<string[]> =>
     (await agentsOf(it))
       .filter((agent) => agent.kind === "collector" && agent.version === version)
-      .filter(({ fleet }) => !KEEP_THEIR_VERSION.test(fleet ?? ""))
+      .filter(({ fleet }) => !OTHER_FLEETS.test(fleet ?? "") && !GATE_FLEETS.has(fleet ?? ""))
       .map(({ hostName }) => hostName.replace(/-\d+$/, ""))
       .toSorted();
   const onVolume = async (): Promise<string> =>
@@ -270,6 +277,12 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
       expect(await configOf("web-0001")).toContain("verbosity: basic");
 
       await commit("pay-db", { yieldsTo: ["shop-db"] }, "payments");
+      if (isFormat5(release)) {
+        // A user paused the withheld commit before the upgrade.
+        await untilStates(it, { "shop-web/2": "paused earlier_stop" });
+        expect(await configOf("web-0001")).toContain("verbosity: basic");
+        await send("resume", "shop-web/2");
+      }
       await untilStates(it, { "shop-web/2": "succeeded" });
       expect(await configOf("web-0001")).toContain("verbosity: detailed");
       await untilEqual(() => Promise.all(["ledger-0001", "late-0001"].map(fleetOf)), ["shop-db", "pay-db"]);
@@ -296,7 +309,14 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
 
     test.concurrent("shows what the canary measured for a forecast", async ({ expect }) => {
       expect(await it.get("/rollouts/forecast/2")).toMatchObject({
-        forecasts: [{ exporter: "otlp_http", forecast: { items: -1 }, canary: { wave: 0, hosts: 1, items: -1 } }],
+        forecasts: [
+          {
+            exporter: "otlp_http",
+            forecast: { items: -1 },
+            canary: { wave: 0, hosts: 1, items: -1 },
+            ...(isFormat5(release) && { lostServices: ["checkout"] }),
+          },
+        ],
       });
     });
 
@@ -334,6 +354,106 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
       const { since, losses } = recorded.incident ?? {};
       expect(now.incident).toMatchObject({ since, losses, rollout: 1 });
       expect((await notifiedAt("delivery_stopped")).map((at) => at < startedAt)).toEqual([true]);
+    });
+  }
+
+  if (isFormat5(release)) {
+    const untilChecks = (rollout: string, ...checks: string[]) => untilEqual(() => checksOf(it, rollout), checks);
+    /** The gate may ask again before it changes the last host that delivers. That is no promise, so both ways pass. */
+    async function approveTotalDrop(rollout: string): Promise<void> {
+      const stateOf = async (): Promise<string> => (await rolloutStates(it))[rollout] ?? "";
+      await send("approve", rollout);
+      await untilEqual(async () => ["succeeded", "paused data_flow"].includes(await stateOf()), true);
+      if ((await stateOf()) === "succeeded") return;
+      expect(await checksOf(it, rollout)).toContain("pending");
+      await finish("resume", rollout);
+    }
+
+    test.concurrent.for([
+      ["deleted/2", "before"],
+      ["vanished/2", "during"],
+    ] as const)(
+      "pauses %s, whose workflow was deleted %s the upgrade, until a resume",
+      async ([rollout, when], { expect }) => {
+        const { holds } = await it.get<{ holds: { operator: { at: string; by: string } } }>(`/rollouts/${rollout}`);
+        expect([holds.operator.by, holds.operator.at < startedAt]).toEqual(["system", when === "before"]);
+        await send("resume", rollout);
+        await untilStates(it, { [rollout]: "waiting_approval" });
+        await finish("approve", rollout);
+      },
+    );
+
+    test.concurrent("keeps the drop that a user accepted, for the canary and the next wave", async ({ expect }) => {
+      await untilChecks("accepted/2", "succeeded passed", "pending");
+      await untilDelivering(it, "accepted-0002");
+      await approveTotalDrop("accepted/2");
+      const dropped = { phase: "succeeded", dataFlow: { state: "passed", after: { logs: { sent: 0 } } } };
+      expect(await targetsOf(it, "accepted/2")).toMatchObject([dropped, dropped]);
+    });
+
+    test.concurrent.for([
+      ["blind", "succeeded unconfirmed"],
+      ["removal", "pending"],
+    ] as const)("lifts the data_flow hold of the fleet %s with resume", async ([fleet, check], { expect }) => {
+      expect(await checksOf(it, `${fleet}/2`)).toEqual([check]);
+      await finish("resume", `${fleet}/2`);
+      expect(await targetsOf(it, `${fleet}/2`)).toMatchObject([{ phase: "succeeded" }]);
+    });
+
+    test.concurrent("holds a change for its loss although an idle host has it, until a resume accepts the loss", async ({
+      expect,
+    }) => {
+      expect(await checksOf(it, "lost/2")).toEqual(["rolled_back regressed", "pending", "succeeded no_evidence"]);
+      await send("resume", "lost/2");
+      await untilStates(it, { "lost/2": "waiting_approval" });
+    });
+
+    test.concurrent("shows the queue that a revert has lost", async ({ expect }) => {
+      expect(await it.get("/rollouts/queued/2")).toMatchObject({ queueLoss: { hosts: 1, isCertain: true } });
+    });
+
+    test.concurrent.for([
+      ["unanswered", "before"],
+      ["overdue", "during"],
+    ] as const)(
+      "holds the fleet %s, whose returnAfter ended %s the upgrade, with its canary reverted",
+      async ([fleet], { expect }) => {
+        await untilChecks(`${fleet}/2`, "rolled_back regressed");
+        await untilStates(it, { [`${fleet}/2`]: "paused data_flow threshold" });
+        expect(await configOf(`${fleet}-0001`)).toContain("old.example.com");
+      },
+    );
+
+    test.concurrent("lifts the hold for a backend outage that ended during the upgrade", async ({ expect }) => {
+      await untilChecks("outage/2", "succeeded passed", "pending");
+      await untilStates(it, { "outage/2": "waiting_approval" });
+      await finish("approve", "outage/2");
+      expect(await checksOf(it, "outage/2")).toEqual(["succeeded passed", "succeeded passed"]);
+    });
+
+    test.concurrent("passes the running checks of a canary and of a catch-up, without a new attempt", async ({
+      expect,
+    }) => {
+      for (const rollout of ["passing/2", "drifted/0"]) {
+        await untilChecks(rollout, "succeeded passed");
+        const [target] = await targetsOf(it, rollout);
+        const times = [target?.attempts.at(-1)?.offeredAt, target?.dataFlow?.measuredAt];
+        expect(times.map((at) => at && at > startedAt)).toEqual([false, true]);
+      }
+      await untilStates(it, { "passing/2": "succeeded" });
+    });
+
+    test.concurrent("reverts a canary whose running check finds a drop from the stored baseline", async ({
+      expect,
+    }) => {
+      await untilChecks("failing/2", "rolled_back regressed", "pending");
+      await untilStates(it, { "failing/2": "paused no_evidence threshold" });
+      const [canary] = await targetsOf(it, "failing/2");
+      expect(canary?.attempts.at(-1)).toMatchObject({ failureClass: "data_flow" });
+      expect(canary).toMatchObject({
+        dataFlow: { before: { logs: { sent: expect.closeTo(80, -1) } }, after: { logs: { sent: 0 } } },
+      });
+      expect(await configOf("failing-0001")).not.toContain(FILTER_ALL.condition);
     });
   }
 

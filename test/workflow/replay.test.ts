@@ -36,6 +36,8 @@ const SINCE_0_4 = `sweeps history-retention artifact-retention notice-watch roll
   rollout-upgraded rollout-continued wave-upgraded reconcile-upgraded git-sync-upgraded artifact-replication-upgraded`.split(
   /\s+/,
 );
+const SINCE_0_5 = `rollout-checking rollout-outage rollout-removal rollout-unanswered rollout-resumed-wave
+  rollout-after-deletion catch-up-checking wave-checking wave-unconfirmed`.split(/\s+/);
 
 test.each(releases.map(({ name }) => name))("the histories of %s cover every workflow state [V29]", (release) => {
   const names = readdirSync(join(root, release)).map((name) => name.replace(/\.json$/, ""));
@@ -44,6 +46,7 @@ test.each(releases.map(({ name }) => name))("the histories of %s cover every wor
     ...(semver.gte(release, "0.3.0") ? SINCE_0_3 : []),
     ...(release === "0.3.0" ? ONLY_0_3 : []),
     ...(semver.gte(release, "0.4.0") ? SINCE_0_4 : []),
+    ...(semver.gte(release, "0.5.0") ? SINCE_0_5 : []),
   ];
   expect(states.filter((state) => !names.includes(state))).toEqual([]);
 });

@@ -21,7 +21,8 @@ import { agentOn, control, startSimulator, untilEqual, untilStates, type Standal
 import { ROOT } from "./recording.ts";
 import { named, writeObject } from "./scenario.ts";
 
-export type Commit = (message: string, edit: (work: string) => Promise<void>) => Promise<void>;
+/** Returns the commit's hash. */
+export type Commit = (message: string, edit: (work: string) => Promise<void>) => Promise<string>;
 
 const TOKENS = [
   "api team --fleet-role operator=pods,stead*",

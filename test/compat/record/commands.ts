@@ -67,6 +67,9 @@ export const STANDALONE: readonly string[] = json(`
   gitops issues
   describe fleet shop-web
   describe rollout declared/2
+  describe rollout deleted/2
+  describe rollout queued/2
+  rollouts targets lost/2
   watch report
   watch snippet --watch-token-file $DATA/tokens/watch
   describe agent ${WATCHED_HOSTS[0]}

@@ -3,7 +3,7 @@
  *
  *   declared  #2 brings that filter with an entry in `dataFlow.expected`, and waits for the approval of its only wave
  *   dropping  the same with `expectedDrops`
- *   forecast  #2 brings that filter with a forecast, which its canary has measured, and waits for an approval
+ *   forecast  #2 brings that filter with a forecast and its `lostServices`, and waits for an approval after its canary
  *   spent     #2 has succeeded with an entry in `dataFlow.expected`, and without the filter
  *   losing    has a delivery incident: since #1, its backend rejects all data
  *
@@ -33,11 +33,12 @@ const HOSTS = { declared: 1, dropping: 1, forecast: 2, spent: 1, losing: 1 };
 type Name = keyof typeof HOSTS;
 const NAMES = Object.keys(HOSTS) as Name[];
 
+export const TRAFFIC = { pattern: "steady", reportEvery: "5s", fastEvery: "1s" };
 export const FLOW_GROUPS = NAMES.map((name) => ({
   name,
   hosts: HOSTS[name],
   step: "50ms",
-  traffic: { pattern: "steady", reportEvery: "5s", fastEvery: "1s" },
+  traffic: TRAFFIC,
   faults: [
     name === "losing"
       ? { kind: "exporter_rejected", version: "0.161.0" }
@@ -74,7 +75,12 @@ async function writeChanges(work: string): Promise<void> {
     inFolder(".", "Blueprint", "flow", BLUEPRINT),
     inFolder(".", "Fleet", "forecast", fleetOf("forecast", { parameters: FILTER_ALL })),
   ];
-  const forecast = { items: "-100%", margin: "10%", configuration: keyOfFleet(objects, "forecast") };
+  const forecast = {
+    items: "-100%",
+    margin: "10%",
+    configuration: keyOfFleet(objects, "forecast"),
+    lostServices: ["checkout"],
+  };
   await change("declared", FILTER_ALL, [approved], { expected });
   await change("dropping", FILTER_ALL, [approved], { expectedDrops: { logs: "100%" } });
   await change("forecast", FILTER_ALL, [canary, approved], { expected: [{ ...logs, fleet: "forecast", forecast }] });
@@ -94,9 +100,12 @@ export async function playFlowScenario(it: Standalone, commit: Commit): Promise<
 }
 
 /** An incident begins about 7 minutes after the loss. */
-export async function recordDelivery(it: Standalone): Promise<void> {
+export async function untilIncident(it: Standalone): Promise<void> {
   console.log("Wait for the incident");
   const hasIncident = async (): Promise<boolean> => (await readDelivery(it)).incident !== undefined;
   await eventually("the incident", hasIncident, 900_000, { pause: () => delay(5_000) });
+}
+
+export async function recordDelivery(it: Standalone): Promise<void> {
   await writeFile(join(it.path, "delivery.json"), JSON.stringify(await readDelivery(it)));
 }

@@ -72,8 +72,9 @@ export async function saveFolder(archive: string, services: string, leftOut: str
 
 /** The activity `failure` leaves a stack trace. The mask has the length of the path, so the encoded events stay valid. */
 async function maskStackTraces(file: string): Promise<void> {
-  const path = Buffer.from(ROOT).toString("latin1");
-  const mask = `/${"x".repeat(path.length - 2)}/`;
+  // Without the last slash, which can be on the next database page.
+  const path = Buffer.from(ROOT.slice(0, -1)).toString("latin1");
+  const mask = `/${"x".repeat(path.length - 1)}`;
   await writeFile(file, (await readFile(file, "latin1")).replaceAll(path, mask), "latin1");
 }
 

@@ -12,7 +12,8 @@
  *   analysis     #2 has the hold `analysis`: its check failed
  *   steady       has no #2; one of its hosts got a first install
  *
- * The files `*-scenario.ts` add credentials, an ephemeral fleet, teams, fleets with traffic and watched hosts.
+ * The files `*-scenario.ts` add credentials, an ephemeral fleet, teams, fleets with traffic, data flow checks, deleted
+ * workflows and watched hosts.
  */
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -32,8 +33,10 @@ import {
   type Standalone,
 } from "../support/standalone.ts";
 import { playAccessScenario, type Commit } from "./access-scenario.ts";
+import { playDeletedScenario } from "./deleted-scenario.ts";
 import { recordEnrollment } from "./enroll.ts";
-import { FLOW_GROUPS, playFlowScenario, recordDelivery, writeFlowFleets } from "./flow-scenario.ts";
+import { FLOW_GROUPS, playFlowScenario, recordDelivery, untilIncident, writeFlowFleets } from "./flow-scenario.ts";
+import { GATE_GROUPS, playGateScenario, startChecks } from "./gate-scenario.ts";
 import { BLUEPRINT, named, writeObject } from "./scenario.ts";
 import { playTeamsScenario, TEAM_GROUPS, writeTeamFleets } from "./teams-scenario.ts";
 import { playWatchScenario } from "./watch-scenario.ts";
@@ -44,6 +47,7 @@ const FAST = { maxConcurrent: 5, healthWait: "1s" };
 const UPGRADE = { version: { target: "0.162.0" } };
 const CANARY = { name: "canary", upTo: 1 };
 const APPROVAL = { waves: [CANARY, { name: "rest", upTo: "100%", approval: "required" }] };
+const APPROVAL_FIRST = { waves: [{ name: "all", upTo: "100%", approval: "required" }] };
 const CHECK = { name: "up", provider: "metrics", query: "min(up)", condition: "result == 1", interval: "1s", count: 1 };
 
 const FLEETS: Record<string, Fleet> = {
@@ -68,6 +72,8 @@ const FLEETS: Record<string, Fleet> = {
     policy: { waves: [{ ...CANARY, analysis: [CHECK] }], onThreshold: "pause" },
     change: UPGRADE,
   },
+  deleted: { simulated: 1, policy: APPROVAL_FIRST, change: UPGRADE },
+  vanished: { simulated: 1, policy: APPROVAL_FIRST, change: UPGRADE },
   steady: { simulated: 1, others: [INSTALLED_HOST], change: {} },
 };
 
@@ -86,14 +92,15 @@ export async function createRepository(folder: string): Promise<DemoRepository> 
 }
 
 export async function playStandaloneScenario(it: Standalone, repository: DemoRepository, onEnd: OnEnd): Promise<void> {
-  let lastCommit = Promise.resolve();
+  let lastCommit = Promise.resolve("");
   // Concurrent scenarios share the work tree.
   const commit: Commit = (message, edit) =>
     (lastCommit = lastCommit.then(async () => {
       console.log(message);
-      await repository.commit(message, edit);
+      const hash = await repository.commit(message, edit);
       await control(it, `validate ${repository.work}`);
       await control(it, "gitops sync");
+      return hash;
     }));
   await mkdir(join(it.path, "tokens"));
   const hosts = await writeSimulatorScenarios(join(it.path, "sim"));
@@ -117,6 +124,10 @@ export async function playStandaloneScenario(it: Standalone, repository: DemoRep
     playWatchScenario(it, onEnd),
     playFirstInstalls(it, onEnd),
   ]);
+  await playGateScenario(it, commit, onEnd);
+  await playDeletedScenario(it, onEnd);
+  await untilIncident(it);
+  await startChecks(it, commit, onEnd);
   await recordDelivery(it);
 }
 
@@ -164,7 +175,7 @@ async function writeSimulatorScenarios(folder: string): Promise<number> {
     step: "50ms",
     ...(name === "data-flow" && { traffic: { pattern: "idle", reportEvery: "5s", fastEvery: "1s" } }),
   }));
-  const groups = [...own, ...TEAM_GROUPS, ...FLOW_GROUPS];
+  const groups = [...own, ...TEAM_GROUPS, ...FLOW_GROUPS, ...GATE_GROUPS];
   await writeYaml(join(folder, "online.yaml"), { groups });
   await writeYaml(join(folder, "offline.yaml"), { groups: [{ name: "offline", hosts: 1, step: "50ms" }] });
   return groups.reduce((sum, { hosts }) => sum + hosts, 1);

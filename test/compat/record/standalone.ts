@@ -1,13 +1,14 @@
 /** Records a standalone installation in the state that standalone-scenario.ts describes. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { Client, Connection } from "@temporalio/client";
 import { buildDemoMirror } from "../../../src/demo/host/archives.ts";
 import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { writeYaml } from "../../../src/embedded/files.ts";
 import { lowPort } from "../../support/low-port.ts";
 import { connectTo, startProvider, startRecordedStandalone, startStandalone } from "../support/standalone.ts";
 import { STANDALONE } from "./commands.ts";
+import { connectToTemporal, deleteWorkflow } from "./deleted-scenario.ts";
+import { assertChecksRunning } from "./gate-scenario.ts";
 import {
   answersTo,
   beginRecording,
@@ -40,6 +41,15 @@ const HISTORIES = {
   "rollout-data-flow": "rollout/data-flow/2",
   "rollout-analysis": "rollout/analysis/2",
   "rollout-watching-gates": "rollout/forecast/2",
+  "rollout-checking": "rollout/passing/2",
+  "rollout-outage": "rollout/outage/2",
+  "rollout-removal": "rollout/removal/2",
+  "rollout-unanswered": "rollout/unanswered/2",
+  "rollout-resumed-wave": "rollout/accepted/2",
+  "rollout-after-deletion": "rollout/deleted/2",
+  "catch-up-checking": "catch-up/drifted",
+  "wave-checking": "rollout/passing/2/wave/0",
+  "wave-unconfirmed": "rollout/blind/2/wave/0",
   "wave-no-evidence": "rollout/no-evidence/2/wave/0",
   "wave-data-flow": "rollout/data-flow/2/wave/0",
   "wave-analysis": "rollout/analysis/2/wave/0",
@@ -64,11 +74,12 @@ export async function recordStandalone(): Promise<void> {
   });
   await withClosers(async (onEnd) => {
     await startStandalone(DATA_DIR, ["--no-server"], onEnd);
-    await saveDatabase("standalone.sql.gz", (await readFile(join(DATA, "secrets/database-url"), "utf8")).trim());
-    const { temporal } = JSON.parse(await readFile(join(DATA, "ports.json"), "utf8")) as { temporal: number };
-    const connection = await Connection.connect({ address: `127.0.0.1:${temporal}` });
-    onEnd(() => connection.close());
-    await saveHistories(new Client({ connection }), HISTORIES);
+    const databaseUrl = (await readFile(join(DATA, "secrets/database-url"), "utf8")).trim();
+    await assertChecksRunning(databaseUrl, onEnd);
+    await saveDatabase("standalone.sql.gz", databaseUrl);
+    const temporal = await connectToTemporal(DATA_DIR, onEnd);
+    await saveHistories(temporal, HISTORIES);
+    await deleteWorkflow(temporal, "rollout/vanished/2");
   });
   await saveFolder("standalone.tar.gz", DATA, LEFT_OUT);
   await withClosers(async (onEnd) => {

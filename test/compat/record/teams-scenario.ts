@@ -2,7 +2,8 @@
  * Adds two teams to the standalone installation. All other files are shared.
  *
  *   pay-db    of `payments`, selects `role: db`. #2 brought a change of the shared blueprint `teams`
- *   shop-web  of `shop`, whose changes are withheld: it keeps its parameters, and a copy of the blueprint
+ *   shop-web  of `shop`, whose changes are withheld: it keeps its parameters, and a copy of the blueprint.
+ *             A user has paused the withheld commit that changes its version
  *   shop-eu   of `shop`, selects `region: eu` with a higher priority than `pay-db`, but later. It has no hosts
  *   shop-db   of `shop`, is only in Git: it would take the host of `pay-db`
  *
@@ -12,7 +13,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 import { writeYaml } from "../../../src/embedded/files.ts";
-import { untilEqual, untilStates, type Standalone } from "../support/standalone.ts";
+import { control, untilEqual, untilStates, type Standalone } from "../support/standalone.ts";
 import type { Commit } from "./access-scenario.ts";
 import { BLUEPRINT, writeObject } from "./scenario.ts";
 
@@ -55,6 +56,10 @@ export async function playTeamsScenario(it: Standalone, commit: Commit): Promise
   });
   await untilStates(it, { "pay-db/2": "succeeded" });
   await untilEqual(() => withheldOf(it, "shop-web"), true);
+  const stopped = await commit("A withheld change that a user stops", (work) =>
+    editYaml(join(work, "shop/shop-web.yaml"), ["spec", "version", "target"], "0.162.0"),
+  );
+  await control(it, `pause --commit ${stopped} --reason recorded`);
 }
 
 /** Undefined until the fleet exists. */

@@ -20,6 +20,9 @@ export const isFormat3 = (release: string): boolean => semver.gte(release, "0.3.
 /** Whether the recording has watched hosts, teams, declarations, an incident and throughput history. */
 export const isFormat4 = (release: string): boolean => semver.gte(release, "0.4.0");
 
+/** Whether the recording has undecided data flow checks, deleted workflows and the stop of a withheld commit. */
+export const isFormat5 = (release: string): boolean => semver.gte(release, "0.5.0");
+
 export const fixturePath = (release: string, name: string): string => join(RELEASES_FOLDER, release, name);
 
 export function readFixture(release: string, name: string): string {

@@ -1,4 +1,4 @@
-/** SQL that makes the rows of an old standalone recording recent, where the server would otherwise delete them. */
+/** SQL that makes the rows of an old standalone recording recent, where the server would otherwise delete or fail them. */
 export const RESET_TIMES = {
   format3: "update public.departures set at = now();",
   // Throughput moves by whole hours, so that its minutes keep their order and never collide.
@@ -14,4 +14,5 @@ export const RESET_TIMES = {
       select jsonb_agg(sums || jsonb_build_object('minuteMs', (sums->'minuteMs')::numeric + ms,
         'fromMs', (sums->'fromMs')::numeric + ms, 'toMs', (sums->'toMs')::numeric + ms))
         from jsonb_array_elements(fleets) sums) from shift;`,
+  format5: "update attempts set deadline_at = now() + interval '30 minutes' where phase = 'health_wait';",
 };

@@ -16,7 +16,7 @@ import { restoreDatabase } from "./database.ts";
 import { INSTALLED_HOST, READY_MS, startEnrolledHost, WAITING_HOST } from "./enrolled-host.ts";
 import type { Agent, Get, OnEnd } from "./installation.ts";
 import { DEPARTED_HOST, startPod } from "./pod.ts";
-import { isFormat3, isFormat4 } from "./releases.ts";
+import { isFormat3, isFormat4, isFormat5 } from "./releases.ts";
 import { RESET_TIMES } from "./reset-times.ts";
 import { startWatched, WATCHED_HOSTS } from "./watched.ts";
 
@@ -43,7 +43,10 @@ export async function startRecordedStandalone(release: string, onEnd: OnEnd): Pr
   const folder = await unpackDataFolder(release, "standalone.tar.gz");
   onEnd(() => folder.remove());
   const { path, ports } = folder;
-  const afterward = (isFormat3(release) ? RESET_TIMES.format3 : "") + (isFormat4(release) ? RESET_TIMES.format4 : "");
+  const afterward =
+    (isFormat3(release) ? RESET_TIMES.format3 : "") +
+    (isFormat4(release) ? RESET_TIMES.format4 : "") +
+    (isFormat5(release) ? RESET_TIMES.format5 : "");
   await (await restoreDatabase(release, join(path, "data"), "standalone.sql.gz", afterward)).stop();
   await startProvider(Number(ports["provider"]), 1, onEnd);
   await startStandalone(path, [], onEnd);
@@ -54,7 +57,8 @@ export async function startRecordedStandalone(release: string, onEnd: OnEnd): Pr
   });
   const pods = isFormat3(release) ? [startPod(path, it.url).then((pod) => onEnd(() => pod.stop()))] : [];
   const watched = isFormat4(release) ? WATCHED_HOSTS.map((name) => startWatched(it, name, onEnd)) : [];
-  await Promise.all([...hosts, ...pods, ...watched, startSimulator(it, "online", onEnd)]);
+  const restarted = isFormat5(release) ? [startSimulator(it, "restarted", onEnd)] : [];
+  await Promise.all([...hosts, ...pods, ...watched, ...restarted, startSimulator(it, "online", onEnd)]);
   // An agent that lost its identity would also stay in the list as disconnected.
   await untilEqual(() => disconnectedHosts(it), [...(isFormat3(release) ? [DEPARTED_HOST] : []), OFFLINE_HOST]);
   return it;
@@ -110,7 +114,7 @@ export async function startProvider(port: number, value: number, onEnd: OnEnd): 
 
 export async function startSimulator(
   { path, url }: Standalone,
-  name: "online" | "offline" | "departed" | "late",
+  name: "online" | "offline" | "departed" | "late" | "restarted",
   onEnd: OnEnd,
 ): Promise<Program> {
   const args = [
@@ -140,13 +144,13 @@ export async function control({ env }: Standalone, command: string): Promise<str
 
 /** The state and the holds of each change, such as `{ "web/2": "paused analysis" }`. */
 export async function rolloutStates({ get }: Standalone): Promise<Record<string, string>> {
-  const { items } = await get<{ items: Rollout[] }>("/rollouts?limit=100");
+  const { items } = await get<{ items: Rollout[] }>("/rollouts?limit=200");
   return Object.fromEntries(
     items
       .filter(({ kind }) => kind === "change")
       .map(({ fleet, n, state, holds }) => [
         `${fleet}/${n}`,
-        [state, ...(state === "paused" ? Object.keys(holds) : [])].join(" "),
+        [state, ...(state === "paused" ? Object.keys(holds).toSorted() : [])].join(" "),
       ]),
   );
 }
@@ -158,7 +162,7 @@ export const untilStates = (it: Standalone, expected: Record<string, string>): P
   }, expected);
 
 export const agentsOf = async ({ get }: Standalone): Promise<Host[]> =>
-  (await get<{ items: Host[] }>("/agents?limit=100")).items;
+  (await get<{ items: Host[] }>("/agents?limit=200")).items;
 
 export const agentOn = async (it: Standalone, host: string, kind: "collector" | "updater"): Promise<Host | undefined> =>
   (await agentsOf(it)).find((agent) => agent.hostName === host && agent.kind === kind);
