@@ -5,6 +5,7 @@ export const RESET_TIMES = {
   format4: `
     set search_path = public;
     update agents set changed_at = now(), last_seen_at = now() where watched;
+    update notifications set settled_at = now() where settled_at is not null;
     create temporary table shift as
       select hours * interval '1 hour' as span, hours * 3600000 as ms
         from (select floor(extract(epoch from now() - max(minute)) / 3600) as hours from flow_sums) age;
