@@ -6,21 +6,21 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
-import { bundleWorkflowCode, DefaultLogger, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import type { WorkflowBundleOption } from "@temporalio/worker";
 import semver from "semver";
 import { beforeAll, describe, expect, test } from "vitest";
-import { BUNDLED } from "../../src/server/workflow-bundle.ts";
+import { workflowBundle as serverBundle } from "../../src/server/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
 import { quietRuntime } from "../support/workflows/quiet-runtime.ts";
 import { replayAll } from "../support/workflows/workflow-run.ts";
 
 const root = fileURLToPath(new URL("../histories/", import.meta.url));
 const releases = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: WorkflowBundleOption;
 
 beforeAll(async () => {
   quietRuntime();
-  workflowBundle = await bundleWorkflowCode({ ...BUNDLED, logger: new DefaultLogger("ERROR") });
+  workflowBundle = await serverBundle(console);
 });
 
 /** The workflow states that an upgrade can encounter: finished, or partway through any rollout step or wait. */
