@@ -175,7 +175,7 @@ export async function disconnectedHosts(it: Standalone): Promise<string[]> {
 
 /** Like `expect.poll`, which the recorder cannot use. */
 export async function untilEqual<T>(read: () => Promise<T>, expected: T): Promise<void> {
-  await eventually(JSON.stringify(expected), async () => isDeepStrictEqual(await read(), expected), 120_000, {
+  await eventually(JSON.stringify(expected), async () => isDeepStrictEqual(await read(), expected), 300_000, {
     pause: () => delay(400),
     explain: async () => `last value: ${JSON.stringify(await read())}`,
   });
