@@ -7,12 +7,11 @@ import { LongestFirst } from "./test/support/setup/longest-first.ts";
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url));
 
 /** Trades memory for CPU. With V8's defaults, a worker spends a seventh of its time collecting garbage and recompiling. */
-const ROOMY_HEAP = [
-  "--initial-old-space-size=768",
-  "--min-semi-space-size=32",
-  "--no-flush-bytecode",
-  "--no-memory-reducer",
-];
+const ROOMY_HEAP = MACHINE_SIZE.isSmall
+  ? []
+  : ["--initial-old-space-size=768", "--min-semi-space-size=32", "--no-flush-bytecode", "--single-threaded-gc"];
+/** Tests with servers have few hot loops, so V8's top compiler costs them more than it saves. */
+const FEW_HOT_LOOPS = [...ROOMY_HEAP, "--no-turbofan"];
 
 /**
  * Workers share modules between test files, because loading them takes longer than most files' tests. Node.js loads
@@ -20,7 +19,6 @@ const ROOMY_HEAP = [
  */
 const SHARED_MODULES = {
   isolate: false,
-  execArgv: MACHINE_SIZE.isSmall ? [] : ROOMY_HEAP,
   experimental: { viteModuleRunner: false, nodeLoader: false },
 };
 
@@ -44,6 +42,7 @@ export default defineConfig({
       {
         test: {
           name: "unit",
+          execArgv: ROOMY_HEAP,
           ...SHARED_MODULES,
           include: [
             "src/**/*.test.ts",
@@ -60,6 +59,7 @@ export default defineConfig({
       {
         test: {
           name: "workflow",
+          execArgv: FEW_HOT_LOOPS,
           ...SHARED_MODULES,
           include: ["test/workflow/**/*.test.ts"],
           setupFiles: [NO_PROXY],
@@ -72,6 +72,7 @@ export default defineConfig({
       {
         test: {
           name: "integration",
+          execArgv: FEW_HOT_LOOPS,
           ...SHARED_MODULES,
           include: ["test/integration/**/*.test.ts"],
           setupFiles: [NO_PROXY],

@@ -179,9 +179,11 @@ function split(name: string, load: number, core: Partial<Tier> = {}): Record<str
     ...Object.fromEntries(parts.map(({ tier, files }) => [tier, project(name, load, ...files)])),
   };
 }
-/** Each worker loads and compiles the product again. On two cores that are already busy, fewer are faster. */
+/** On two busy cores, fewer are faster: each worker compiles the product again, and Temporal's idle threads spin. */
 const atMost = (workers: number): Partial<Tier> =>
-  availableParallelism() > 2 || MACHINE_SIZE.isSmall ? {} : { env: { VITEST_MAX_WORKERS: String(workers) } };
+  availableParallelism() > 2 || MACHINE_SIZE.isSmall
+    ? {}
+    : { env: { VITEST_MAX_WORKERS: String(workers), GOMAXPROCS: "1" } };
 const inBox = (...files: string[]): Tier => ({
   ...project("containers", 1, ...files),
   wrapper: "test/containers/support/box.ts",

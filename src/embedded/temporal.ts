@@ -137,7 +137,7 @@ function startServer(
     ].flat(),
     // HOME inside our folder: the program writes nothing elsewhere and reads nobody's settings.
     // GOGC: fewer garbage collections trade some memory for CPU.
-    env: { PATH: process.env["PATH"], HOME: folder, TZ: "UTC", GOGC: "400" },
+    env: { PATH: process.env["PATH"], HOME: folder, TZ: "UTC", GOGC: "400", GOMAXPROCS: process.env["GOMAXPROCS"] },
     cwd: folder,
     logFile: join(dataDir, "logs", "temporal.log"),
     stopSteps: STOP,
