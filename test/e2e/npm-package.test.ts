@@ -22,7 +22,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-package-"));
   await chmod(folder, 0o711); // under root, PostgreSQL runs as another user
   prefix = join(folder, "global");
-  tarball = join(folder, (await sh(CLONE, `npm pack --pack-destination "${folder}" | tail -n 1`)).trim());
+  tarball = join(folder, (await sh(CLONE, `umask 077; npm pack --pack-destination "${folder}" | tail -n 1`)).trim());
   await sh(folder, `npm install --global --prefix "${prefix}" --ignore-scripts "${tarball}"`);
 }, PATIENCE_MS);
 afterAll(async () => {
@@ -91,6 +91,7 @@ test(
       ),
     ).toEqual([]);
     expect(packed).toContain("package/web/dist/index.html");
+    expect(await sh(folder, `tar -tvzf "${tarball}" | cut -c1-10 | LC_ALL=C sort -u`)).toBe("-rw-r--r--\n-rwxr-xr-x\n");
     const before = await contents(prefix);
 
     await mkdir(join(work, ".myriarch"), { recursive: true });
