@@ -2,6 +2,7 @@
  * `myriarchd demo` and `npm run quickstart`: runs all of Myriarch on this machine, with a first rollout. `--once` runs
  * the scripted tour in its own data folder, and exits with 1 at the first failed check.
  */
+import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { createLoginLink } from "../store/auth/sessions.ts";
 import { CLONE, MYRCTL } from "../embedded/clone.ts";
 import { defaultDataDir } from "../embedded/data-folder.ts";
 import { LEAN_TEMPORAL } from "../embedded/temporal.ts";
+import { checkDemoDatabase } from "./check-database.ts";
 import { explainFailure } from "./explain-failure.ts";
 import { EXAMPLE_TRAFFIC, openStage, type Stage } from "./stage/stage.ts";
 import { createTourApi } from "./tour/api.ts";
@@ -99,6 +101,9 @@ async function onStage(
   const step = (title: string): void => say(`${seconds().toFixed(1).padStart(5)} s  ${title}`);
   let stage: Stage | undefined;
   try {
+    for (const name of ["DATABASE_URL", "TEMPORAL_ADDRESS"])
+      if (process.env[name]) say(`Using the external server in ${name}.`);
+    if (process.env["DATABASE_URL"]) await checkDemoDatabase(process.env["DATABASE_URL"]);
     stage = await openStage({
       dataDir,
       log: say,
@@ -119,7 +124,8 @@ async function onStage(
     return signal.aborted ? "interrupted" : "done";
   } catch (error) {
     if (signal.aborted) return "interrupted";
-    say(`\n✗ ${explainFailure(error)}\nLogs: ${join(dataDir, "logs")}`);
+    say(`\n✗ ${explainFailure(error)}`);
+    if (existsSync(join(dataDir, "logs"))) say(`Logs: ${join(dataDir, "logs")}`);
     return "failed";
   } finally {
     await stage?.stop();

@@ -7,13 +7,13 @@ import { writeFileWhole } from "../../embedded/files.ts";
 
 export type Credentials = { adminToken: string; adminTokenFile: string; enrollmentTokenFile: string };
 
-const NAME = "quickstart";
+export const TOKEN_NAME = "quickstart";
 
 /** Ensures that both tokens are in their files and in the database, even after an interrupted start. */
 export async function openCredentials(pool: Pool, folder: string, now: () => Date): Promise<Credentials> {
   const adminTokenFile = join(folder, "admin-token");
   const enrollmentTokenFile = join(folder, "enrollment-token");
-  const origin = { name: NAME, createdBy: "system", expiresAt: null };
+  const origin = { name: TOKEN_NAME, createdBy: "system", expiresAt: null };
   const adminToken = await openToken(pool, "api_tokens", adminTokenFile, () =>
     createApiToken(pool, { ...origin, owner: "admin", role: "admin", at: now() }),
   );
@@ -37,7 +37,7 @@ async function openToken(
     if (known.rowCount !== 0) return kept.trim();
   }
   // An earlier start may have stored the row but not the file. Nobody has that token.
-  await pool.query(`delete from ${table} where name = $1`, [NAME]);
+  await pool.query(`delete from ${table} where name = $1`, [TOKEN_NAME]);
   const created = await create();
   if (created === undefined) throw new Error(`another process is creating the token in ${file}`);
   await writeFileWhole(file, `${created.token}\n`, 0o600);
