@@ -119,6 +119,8 @@ async function run(tier: Named): Promise<void> {
     signal: AbortSignal.any([interrupted.signal, limit.signal]),
   });
   clearTimeout(timer);
+  // Ctrl-C fails no test. The table lists the tier as interrupted, and the exit code is 1.
+  if (interrupted.signal.reason === "SIGINT" && !progress.get(tier.name)?.failed) return;
   results.set(tier, { ...result, seconds: secondsSince(since) });
   progress.delete(tier.name);
   const shown =

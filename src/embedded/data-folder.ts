@@ -17,10 +17,12 @@ export async function openDataFolder(
   log: (line: string) => void,
   option = "MYRIARCH_DATA",
 ): Promise<DataFolder> {
-  await mkdir(join(dataDir, "logs"), { recursive: true, mode: 0o700 });
-  const path = await realpath(dataDir);
-  // Under root, PostgreSQL's account must traverse this folder. Secrets have their own modes.
-  await chmod(path, process.getuid?.() === 0 ? 0o711 : 0o700);
+  const path = await makePrivate(dataDir).catch((cause: NodeJS.ErrnoException) => {
+    if (!["EACCES", "EPERM", "EROFS"].includes(cause.code ?? "")) throw cause;
+    throw new Error(
+      `This account cannot use the data folder ${dataDir} (${cause.code}). If another account created it, as with sudo, start as that account. Otherwise set ${option} to another folder.`,
+    );
+  });
   const lock = tryLock(join(path, "lock"), `Myriarch's data folder ${path}`);
   if (!lock.held)
     throw new Error(
@@ -32,4 +34,13 @@ export async function openDataFolder(
     lock.release();
     throw error;
   }
+}
+
+/** Returns the real path. */
+async function makePrivate(dataDir: string): Promise<string> {
+  await mkdir(join(dataDir, "logs"), { recursive: true, mode: 0o700 });
+  const path = await realpath(dataDir);
+  // Under root, PostgreSQL's account must traverse this folder. Secrets have their own modes.
+  await chmod(path, process.getuid?.() === 0 ? 0o711 : 0o700);
+  return path;
 }

@@ -39,6 +39,7 @@ const STOP: readonly StopStep[] = [
 const READY_MS = 60_000;
 const USER = "myriarch";
 const DATABASE = "myriarch";
+const CLIENT_VARIABLE = /^PG(SSL\w*|OPTIONS|CLIENT_?ENCODING|REPLICATION|BINARY)$/;
 const run = promisify(execFile);
 const PORT_TAKEN = "could not create any TCP/IP sockets";
 /** Failures worth a retry: another program took the port, or sessions of a killed server are still running. */
@@ -50,6 +51,9 @@ const PASSING = new RegExp(`${PORT_TAKEN}|pre-existing shared memory block`);
  */
 export async function startPostgres(options: PostgresOptions): Promise<Postgres> {
   const { log, signal, major = DEFAULT_MAJOR } = options;
+  // The driver would apply these to our connections and those of our children, but they are meant for another server.
+  for (const name of Object.keys(process.env))
+    if (CLIENT_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
   const home = await preparePostgresHome(options.dataDir, log);
   const program = await ensurePostgres(home, major, { log, signal, env: process.env });
   const password = await keepPassword(join(options.dataDir, "postgres-password"));

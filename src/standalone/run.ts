@@ -128,7 +128,8 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
   const { layout, external } = plan;
   let embedded: EmbeddedTemporal | undefined;
   const database = async (signal: AbortSignal): Promise<void> => {
-    if (external.database) return log("PostgreSQL: external");
+    if (external.database)
+      return log(`PostgreSQL: external (${process.env["DATABASE_URL"] ? "DATABASE_URL" : layout.settings})`);
     const postgres = await keep("PostgreSQL", () => startPostgres({ dataDir: path, ports, log, major: "any", signal }));
     await writeFileWhole(layout.databaseUrl, `${postgres.url}\n`, 0o600);
     log(describePostgres(postgres));
@@ -163,7 +164,7 @@ async function serve({ layout, state, external, server }: Plan, keep: Keep, sign
   const certificateExpires = isOwnCertificate ? await ensureCertificate(layout, url, new Date()) : undefined;
   if (isOwnCertificate) keepRenewing(layout, url, log);
   await keep("the depot", () => startDepot(layout, signal));
-  await keep("the server", () => startServer(layout, signal));
+  await keep("the server", () => startServer(layout, signal)).catch(adviseOnPort);
   // The link signs in an admin, so it stays out of the journal and of the logs of routine restarts.
   const isFirst = state.installation === undefined && process.env["JOURNAL_STREAM"] === undefined;
   const link =
@@ -176,6 +177,13 @@ async function serve({ layout, state, external, server }: Plan, keep: Keep, sign
   const isConnected = await offerContext(context, process.env, log);
   const hasGit = server.gitops.url !== undefined;
   log(welcomeText({ layout, url, certificateExpires, link, hasGit, isConnected, resolves: await resolves(url) }));
+}
+
+function adviseOnPort(error: Error): never {
+  if (!error.message.includes("EADDRINUSE")) throw error;
+  throw new Error(
+    `${error.message}\nStop the program that uses this port, or choose another port in --url or settings.yaml.`,
+  );
 }
 
 /** The default URL has this machine's name, which some machines cannot resolve. */

@@ -28,7 +28,7 @@ test(
       {
         cwd: CLONE,
         // The tour must start its own PostgreSQL and Temporal, even if this shell configures others.
-        env: { ...process.env, MYRIARCH_DATA: dataDir, DATABASE_URL: "", TEMPORAL_ADDRESS: "" },
+        env: { ...process.env, MYRIARCH_DATA: dataDir, DATABASE_URL: "", TEMPORAL_ADDRESS: "", PGSSLMODE: "require" },
         stdio: ["ignore", "pipe", "pipe"],
       },
     );

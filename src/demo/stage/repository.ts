@@ -40,6 +40,8 @@ export async function openDemoRepository(folder: string): Promise<DemoRepository
     await git("push", "-q", "--set-upstream", "origin", "main");
     await writeFile(join(folder, "ready"), "");
   }
+  // The folder may have moved.
+  if ((await git("remote", "get-url", "origin")) !== bare) await git("remote", "set-url", "origin", bare);
   const head = (): Promise<string> => git("rev-parse", "HEAD");
   return {
     url: pathToFileURL(bare).href,

@@ -288,7 +288,13 @@ describe("the environment", () => {
     expect(issuesOf(GOOD, { MYRIARCH_SERVER_PUBLIK_URL: "x" })).toEqual([
       expect.stringMatching(/warning: .*MYRIARCH_SERVER_PUBLIC_URL/),
     ]);
-    expect(issuesOf(GOOD, { MYRIARCH_TEMPORAL_BIN: "/usr/bin/temporal", MYRIARCH_DATA: "/x" })).toEqual([]);
+    expect(
+      issuesOf(GOOD, {
+        MYRIARCH_TEMPORAL_BIN: "/usr/bin/temporal",
+        MYRIARCH_TEMPORAL_MIRROR: "file:///m",
+        MYRIARCH_DATA: "/x",
+      }),
+    ).toEqual([]);
   });
   it("has one variable per key", () => {
     expect(variableOf("artifacts.allowInsecureAgentBaseUrls")).toBe(

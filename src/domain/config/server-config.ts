@@ -121,7 +121,12 @@ export type ServerConfigResult =
 
 type Env = Readonly<Record<string, string | undefined>>;
 /** Variables that look like overrides but have another purpose, so they cause no warning. */
-const OTHER_VARIABLES = new Set(["MYRIARCH_TEMPORAL_BIN", "MYRIARCH_TEMPORAL_TEST_BIN", "MYRIARCH_SERVER"]);
+const OTHER_VARIABLES = new Set([
+  "MYRIARCH_TEMPORAL_BIN",
+  "MYRIARCH_TEMPORAL_TEST_BIN",
+  "MYRIARCH_TEMPORAL_MIRROR",
+  "MYRIARCH_SERVER",
+]);
 const ALIASES = {
   DATABASE_URL: "database.url",
   TEMPORAL_ADDRESS: "temporal.address",
