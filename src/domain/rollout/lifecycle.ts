@@ -71,15 +71,10 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
       const cause = kindOfHold(it, "operator") === "offline" ? "offline" : holds.operator?.cause;
       return { holds: { ...holds, operator: { ...event.entry, ...(cause && { cause }) } } };
     }
-    case "workflow_deleted": {
-      const isStopped = holdsAgainst(it, "rollback").operator !== undefined;
-      if (!isOpen || it.ending !== null || isStopped) return undefined;
-      return { holds: { ...holds, operator: { ...event.entry, cause: "deleted" } } };
-    }
-    case "paused_by_restore": {
-      const isReplaced = holds.operator === undefined || kindOfHold(it, "operator") === "restore";
-      return isReplaced ? { holds: { ...holds, operator: event.entry } } : undefined;
-    }
+    case "workflow_deleted":
+      return pausedForDeletion(it, event.entry);
+    case "paused_by_restore":
+      return pausedByRestore(it, event.entry);
     case "resumed":
       return withHolds(it, clearedHolds(holds), nowMs);
     case "retried": {
@@ -167,4 +162,15 @@ function shown(it: Lifecycle, { derived, wave }: EventOf<"derived">, nowMs: numb
     wave,
     ...(starts && { startedMs: nowMs }),
   };
+}
+
+function pausedForDeletion(it: Lifecycle, entry: HoldEntry): LifecyclePatch | undefined {
+  const isStopped = holdsAgainst(it, "rollback").operator !== undefined;
+  if (isFinalState(it.state) || it.ending !== null || isStopped) return undefined;
+  return { holds: { ...it.holds, operator: { ...entry, cause: "deleted" } } };
+}
+
+function pausedByRestore(it: Lifecycle, entry: HoldEntry): LifecyclePatch | undefined {
+  const isReplaced = it.holds.operator === undefined || kindOfHold(it, "operator") === "restore";
+  return isReplaced ? { holds: { ...it.holds, operator: entry } } : undefined;
 }
