@@ -69,10 +69,11 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-function lookUp(name: string, _: unknown, done: (error: Error | null, found?: dns.LookupAddress[]) => void): void {
+function lookUp(name: string, options: dns.LookupOptions, done: (...answer: unknown[]) => void): void {
   const address = LOCAL_DNS[name];
   if (address === undefined) setImmediate(done, Object.assign(new Error("not found"), { code: "ENOTFOUND" }));
-  else setImmediate(done, null, [{ address, family: 4 }]);
+  else if (options.all === true) setImmediate(done, null, [{ address, family: 4 }]);
+  else setImmediate(done, null, address, 4);
 }
 
 async function makeFolder(): Promise<string> {
@@ -105,7 +106,7 @@ describe.skipIf(!canRunProxy())("outbound requests (skipped without tinyproxy)",
     };
     proxy = await startForwardProxy([...CERTIFIED, "uncertified.test"], [ports.https, ports.ws]);
     tls.setDefaultCACertificates([ca]);
-    vi.spyOn(dns, "lookup").mockImplementation(lookUp as typeof dns.lookup);
+    vi.spyOn(dns, "lookup").mockImplementation(lookUp as unknown as typeof dns.lookup);
     syncBuiltinESMExports();
   });
   afterAll(async () => {
