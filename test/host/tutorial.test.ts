@@ -29,7 +29,7 @@ const STEPS = [
 ].map((heading) => stepOf(PAGE, heading));
 const [packages = "", fleet = "", start = "", enroll = "", see = "", rollOut = ""] = STEPS;
 const SUPERVISOR_RELEASE = `https://github.com/open-telemetry/opentelemetry-collector-releases/releases/download/cmd%2Fopampsupervisor%2Fv${SUPERVISOR_VERSIONS.current}`;
-const IN_CLONE = `cd '${CLONE}'; export npm_config_offline=true npm_config_update_notifier=false\n`;
+const IN_CLONE = `umask 077; cd '${CLONE}'; export npm_config_offline=true npm_config_update_notifier=false\n`;
 const TRUST_TEST_RELEASES = "install -D -m 0644 trusted_root.json /etc/myriarch/trusted_root.json";
 
 it("the tutorial has twelve commands", async ({ expect }) => {

@@ -60,6 +60,7 @@ async function openSite(onEnd: (end: () => Promise<unknown>) => void): Promise<S
   const name = `${PREFIX}${process.pid}`;
   const folder = join(tmpdir(), name);
   const downloads = join(folder, "downloads");
+  process.umask(0o022); // the workers inherit it, and create the root folders of the hosts
   await mkdir(folder);
   onEnd(() => removeRun(name));
   await chmod(folder, 0o711); // PostgreSQL's user must be able to traverse it
