@@ -78,7 +78,7 @@ const sum = all.map(({ counts }) => counts).reduce(addCounts, NONE);
 const failures = [...results].flatMap(([{ name }, result]) => result.failures.map((text) => `[${name}] ${text}`));
 recordCounts(sum, failures);
 for (const failure of failures) console.log(`\n${failure}`);
-console.log(`\nMost expensive files, in CPU seconds (all are in ${TIMES_FOLDER}):`);
+if (all.length > 0) console.log(`\nMost expensive files, in CPU seconds (all are in ${TIMES_FOLDER}):`);
 const files = all.flatMap((result) => result.files).toSorted((a, b) => b.cpuSeconds - a.cpuSeconds);
 for (const { file, cpuSeconds } of files.slice(0, 10)) console.log(`${cpuSeconds.toFixed(0).padStart(6)} s  ${file}`);
 console.log();
