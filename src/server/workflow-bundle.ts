@@ -1,10 +1,11 @@
 /** Caches the workflow bundle, keyed by its sources and the SDK version. A worker starts five times faster with it. */
 import { createHash } from "node:crypto";
-import { mkdir, readdir, readFile, rename, stat, writeFile } from "node:fs/promises";
+import { readdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundleWorkflowCode, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { makeFolder, undoUmask } from "../files/make-folder.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** Everything that the dependency rules let a workflow import. */
@@ -31,8 +32,9 @@ export async function workflowBundle(log: Log): Promise<{ codePath: string } | W
   if ((await stat(codePath).catch(ifAbsent)) !== undefined) return { codePath };
   const bundle = await bundleWorkflowCode(BUNDLED);
   try {
-    await mkdir(join(ROOT, "build"), { recursive: true });
-    await writeFile(`${codePath}.${process.pid}`, bundle.code);
+    await makeFolder(join(ROOT, "build"), 0o755);
+    await writeFile(`${codePath}.${process.pid}`, bundle.code, { mode: 0o644 });
+    await undoUmask(`${codePath}.${process.pid}`, 0o644); // another account may start from the same clone
     await rename(`${codePath}.${process.pid}`, codePath);
     log.info({ codePath }, "workflow bundle cached");
   } catch (err) {
