@@ -52,7 +52,7 @@ export default defineConfig({
             "test/scorecard/**/*.test.ts",
           ],
           setupFiles: ["test/support/setup/chance.ts", NO_PROXY],
-          testTimeout: 120_000, // only for hangs; generous because other tiers share the cores
+          testTimeout: 600_000, // only for hangs; without root, a worker can get a tenth of a core beside the servers
           maxWorkers: MACHINE_SIZE.workers.unit,
         },
       },

@@ -341,9 +341,6 @@ function renderAll({ objects, samples }: Verdict): Record<string, string> {
   return Object.fromEntries([...texts].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** A failure prints its seed. The limit ends its shrinking before the test times out. */
-const BOUNDS = { interruptAfterTimeLimit: 100_000, markInterruptAsFailure: true };
-
 describe("any valid repository", () => {
   test("is accepted, and renders to the same bytes twice, in any order of keys, files and documents, in any style", () => {
     fc.assert(
@@ -357,7 +354,7 @@ describe("any valid repository", () => {
         expect(renderAll(validateRevision(filesOf(repo, one), DEFAULT_LIMITS))).toEqual(bytes);
         expect(renderAll(validateRevision(filesOf(repo, other), DEFAULT_LIMITS))).toEqual(bytes);
       }),
-      { numRuns: 120, ...BOUNDS },
+      { numRuns: 120 },
     );
   });
 });
@@ -459,7 +456,7 @@ describe("any corruption of one character of a valid repository", () => {
           }
         },
       ),
-      { numRuns: 100, ...BOUNDS },
+      { numRuns: 100 },
     );
     expect(Math.min(outcomes.refused, outcomes.valid)).toBeGreaterThan(0);
   });
