@@ -47,7 +47,8 @@ function needsOf(program, args, env) {
   if (command !== "standalone") return undefined;
   const { data, git } = parseArgs({ args, strict: false, options: { data: { type: "string" } } }).values;
   // Settings may name an external Temporal. If they do not, the download gives the same advice.
-  return { git: git !== undefined, pins: existsSync(join(String(data), "settings.yaml")) ? [] : pins };
+  const hasSettings = env["MYRIARCH_TEMPORAL_ADDRESS"] || existsSync(join(String(data), "settings.yaml"));
+  return { git: git !== undefined, pins: hasSettings ? [] : pins };
 }
 
 const runs = (command, args, env) => spawnSync(command, args, { env, stdio: "ignore" }).status === 0;

@@ -30,6 +30,7 @@ test.each([
   ["quickstart", ["git"], { npm_config_https_proxy: "http://proxy.test" }, []],
   ["myriarchd standalone --data DATA", [], {}, ["TEMPORAL_BIN"]],
   ["myriarchd standalone --git x --data=DATA", ["settings.yaml"], {}, ["Git"]],
+  ["myriarchd standalone --data DATA", [], { MYRIARCH_TEMPORAL_ADDRESS: "temporal:7233" }, []],
   ["myriarchd doctor", [], {}, []],
 ])("%s with %j and %j lacks %j", async (command, files, env, expected) => {
   expect(await missing(command, files, env)).toEqual(expected);
