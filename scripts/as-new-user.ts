@@ -85,6 +85,6 @@ function linkPrograms(bin: string): string {
     });
   const PATH = folders.join(delimiter);
   if (findOnPath("npm", { PATH }).length === 0)
-    throw new Error("the account nobody cannot reach npm: install Node.js for all users");
+    throw new Error('the account "nobody" cannot run npm: install Node.js for all users');
   return PATH;
 }

@@ -129,7 +129,7 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
   let embedded: EmbeddedTemporal | undefined;
   const database = async (signal: AbortSignal): Promise<void> => {
     if (external.database)
-      return log(`PostgreSQL: external (${process.env["DATABASE_URL"] ? "DATABASE_URL" : layout.settings})`);
+      return log(`PostgreSQL: external${process.env["DATABASE_URL"] ? " (DATABASE_URL is set)" : ""}`);
     const postgres = await keep("PostgreSQL", () => startPostgres({ dataDir: path, ports, log, major: "any", signal }));
     await writeFileWhole(layout.databaseUrl, `${postgres.url}\n`, 0o600);
     log(describePostgres(postgres));
@@ -182,7 +182,7 @@ async function serve({ layout, state, external, server }: Plan, keep: Keep, sign
 function adviseOnPort(error: Error): never {
   if (!error.message.includes("EADDRINUSE")) throw error;
   throw new Error(
-    `${error.message}\nStop the program that uses this port, or choose another port in --url or settings.yaml.`,
+    `${error.message}\nStop the program that uses this port. If no host is enrolled yet, you can also choose another port in --url or settings.yaml.`,
   );
 }
 
