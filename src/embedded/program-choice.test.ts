@@ -80,6 +80,8 @@ test.each(["exit 126", "echo another program"])(
   async (body) => {
     await Promise.all([script("bin/temporal", body), temporalIn("conda", "1.31.0"), micromamba()]);
     expect((await ensureTemporal(log, env)).source).toBe("conda-forge");
+    // Only that command may be able to open this database.
+    await expect(ensureTemporal(log, env, undefined, temporalVersion("1.40.0"))).rejects.toThrow("1.40");
   },
 );
 

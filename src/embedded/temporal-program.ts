@@ -44,7 +44,8 @@ export async function ensureTemporal(
   const given = await fromVariable(TEMPORAL, env, (path) => identify(path, TEMPORAL.variable));
   if (given !== undefined) return given;
   const onPath: FoundProgram[] = [];
-  for (const path of findOnPath(TEMPORAL.program, env)) {
+  const commands = findOnPath(TEMPORAL.program, env);
+  for (const path of commands) {
     // A version manager leaves a command on PATH also when it has no version to run.
     const program = await identify(path, "PATH").catch(() => undefined);
     if (program?.version.startsWith("temporal ") === true) onPath.push(program);
@@ -52,6 +53,8 @@ export async function ensureTemporal(
   }
   const servers = [...onPath.map(({ version }) => serverVersionOf(version)), CONDA.server, PINNED_SERVER];
   const needed = servers.find((server) => createdBy !== undefined && server === serverVersionOf(createdBy));
+  if (createdBy !== undefined && needed === undefined && onPath.length < commands.length)
+    throw needsServer(serverVersionOf(createdBy), "repair the temporal command on PATH");
   const fits = (server: string): boolean => needed === undefined || server === needed;
 
   const found = onPath.find(({ version }) => fits(serverVersionOf(version)));
@@ -59,11 +62,7 @@ export async function ensureTemporal(
   const context = { log, env, signal };
   const conda = fits(CONDA.server) ? await ensureCondaPackage(CONDA.name, CONDA.version, context) : undefined;
   if (conda !== undefined) return await identify(join(conda, TEMPORAL.program), "conda-forge");
-  if (!fits(PINNED_SERVER))
-    throw new Error(
-      `this data folder needs Temporal server ${needed}: install micromamba, or set ${TEMPORAL.variable}. ` +
-        "With another version, workflow histories are set aside and open rollouts resume from PostgreSQL",
-    );
+  if (!fits(PINNED_SERVER)) throw needsServer(CONDA.server, "install micromamba");
   try {
     return await identify(await ensurePinnedProgram(TEMPORAL, context), `release ${TEMPORAL.version} of its CLI`);
   } catch (error) {
@@ -72,6 +71,12 @@ export async function ensureTemporal(
     return found;
   }
 }
+
+const needsServer = (server: string, remedy: string): Error =>
+  new Error(
+    `this data folder needs Temporal server ${server}: ${remedy}, or set ${TEMPORAL.variable}. ` +
+      "With another version, workflow histories are set aside and open rollouts resume from PostgreSQL",
+  );
 
 const isOld = ({ version }: FoundProgram): boolean =>
   serverVersionOf(version).localeCompare(OLDEST_SERVER, "en", { numeric: true }) < 0;
