@@ -120,7 +120,7 @@ async function run(tier: Named): Promise<void> {
   });
   clearTimeout(timer);
   // Ctrl-C fails no test. The table lists the tier as interrupted, and the exit code is 1.
-  if (interrupted.signal.reason === "SIGINT" && !progress.get(tier.name)?.failed) return;
+  if (interrupted.signal.reason === "SIGINT" && !result.hasFailedTest) return;
   results.set(tier, { ...result, seconds: secondsSince(since) });
   progress.delete(tier.name);
   const shown =

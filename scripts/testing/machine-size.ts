@@ -7,13 +7,15 @@ export type MachineSize = {
   workers: { unit: number; integration: number };
 };
 
+const WORKER_GIB = 1.75;
+
 export function sizeOf(bytes: number, cores: number): MachineSize {
   const gib = bytes / 2 ** 30;
-  const fitting = (each: number, most: number): number => Math.max(1, Math.min(most, Math.floor(gib / each)));
+  const fitting = (most: number): number => Math.max(1, Math.min(most, Math.floor(gib / WORKER_GIB)));
   return {
     isSmall: gib < 12,
     // An integration worker has its own PostgreSQL and Temporal, and waits for them about half the time.
-    workers: { unit: fitting(1.75, Math.min(cores, 4)), integration: fitting(1.75, 4) },
+    workers: { unit: fitting(Math.min(cores, 4)), integration: fitting(4) },
   };
 }
 

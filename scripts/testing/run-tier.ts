@@ -45,6 +45,8 @@ export type TierOptions = {
 export type TierResult = {
   counts: Counts;
   failures: string[];
+  /** A test failed, as opposed to the run being stopped or leaving something behind. */
+  hasFailedTest: boolean;
   files: FileTime[];
   /** The end of the piped output. */
   output: string;
@@ -77,6 +79,7 @@ export async function runTier(
     return {
       counts: { ...counts, failed: counts.failed + problems.length },
       failures: [...failures, ...problems.map((problem) => `FAILED ${problem}`)],
+      hasFailedTest: recorded.failures.length > 0,
       files: report ? fileTimes(report, ROOT, await readFile(cpuFile, "utf8")) : [],
       output: tail,
     };
