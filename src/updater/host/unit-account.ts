@@ -62,7 +62,8 @@ async function groupIds(names: readonly string[]): Promise<number[]> {
 }
 
 async function loginVariables(user: string): Promise<Record<string, string>> {
-  const [name = user, , , , , home = "/"] = (await outputOf("getent", ["passwd", user])).split(":");
+  const entry = (await outputOf("getent", ["passwd", user])) || user;
+  const [name = user, , , , , home = "/"] = entry.split(":");
   return { USER: name, LOGNAME: name, HOME: home };
 }
 
