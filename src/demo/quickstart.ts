@@ -80,6 +80,7 @@ async function stay(): Promise<number> {
   const outcome = await onStage(defaultDataDir(), async (stage) => {
     const api = createTourApi(stage.server.url, stage.credentials.adminToken);
     const links = await linksOf(stage);
+    ending.signal.throwIfAborted();
     for (const line of links) say(line);
     if (isFirstOnly) {
       await beginFleet(stage, api, true);

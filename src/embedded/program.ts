@@ -85,7 +85,7 @@ export async function untilLogged<T>(
     const exit = child.exit(); // check first, so that the log is complete if the program has exited
     const lines = (await readFile(child.logFile)).subarray(child.logStart).toString("utf8").split("\n").slice(0, -1);
     const cause = failure?.(lines);
-    if (cause !== undefined) throw new Error(`${child.name} cannot start: ${cause}`);
+    if (cause !== undefined) throw new Error(`cannot start ${child.name}: ${cause}`);
     const found = find(lines);
     if (found !== undefined) return found;
     if (exit !== undefined || performance.now() > deadline) {

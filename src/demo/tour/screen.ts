@@ -27,6 +27,7 @@ export function showLive(
       const picture = await pictureOf(api).catch(
         (error: Error) => `The server is unreachable (${serverFailure() ?? error.message}).`,
       );
+      if (stopping.signal.aborted) return;
       if (inPlace)
         process.stdout.write(
           `\u001b[H\u001b[J${[...links, "", picture].join("\n")}\n\nCtrl-C stops everything; the next start resumes.\n`,
