@@ -211,10 +211,14 @@ describe("the first token", () => {
     await database.drop();
     await rm(folder, { recursive: true, force: true });
   });
-  const first = () =>
-    run(process.execPath, [programPath("myriarch-first-token"), "--config", join(folder, "server.yaml"), "ada"], {
-      env: { ...process.env, ...servers[0]?.[1].environment, DATABASE_URL: database.url },
-    });
+  const first = (...args: string[]) =>
+    run(
+      process.execPath,
+      [programPath("myriarch-first-token"), "--config", join(folder, "server.yaml"), ...args, "ada"],
+      {
+        env: { ...process.env, ...servers[0]?.[1].environment, DATABASE_URL: database.url },
+      },
+    );
 
   test("has the admin role, is audited, and can be created only once", async () => {
     const token = (await first()).stdout.trim();
@@ -223,5 +227,13 @@ describe("the first token", () => {
     expect(rows).toMatchObject([{ principal: "installation", action: "tokens.create" }]);
     expect(JSON.stringify(rows)).not.toContain(token);
     await expect(first()).rejects.toMatchObject({ code: 1, stdout: "", stderr: expect.stringContaining("exists") });
+  });
+
+  test("is created again with a reason, which is audited", async () => {
+    await expect(first("--recover", " ")).rejects.toMatchObject({ code: 2, stdout: "" });
+    const token = (await first("--recover", "laptop lost")).stdout.trim();
+    expect(await findApiToken(database.pool, token, new Date())).toMatchObject({ owner: "ada", role: "admin" });
+    const { rows } = await database.pool.query("select detail from audit order by seq desc limit 1");
+    expect(rows).toMatchObject([{ detail: { reason: "laptop lost", uid: process.getuid?.() } }]);
   });
 });
