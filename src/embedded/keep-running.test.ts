@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Child, Exit } from "./child.ts";
 import { keepRunning, type Server } from "./keep-running.ts";
 
@@ -75,4 +75,25 @@ test("a failure of the first start is thrown to the caller", async () => {
     () => undefined,
   );
   await expect(failing).rejects.toThrow("no binary");
+});
+
+test("a server is restarted after six probes in a row without an answer, and not after five", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let probes = 0;
+  const answers = () => (++probes === 6 ? Promise.resolve(true) : new Promise<boolean>(() => undefined));
+  const running = await keepRunning(
+    "x",
+    async () => createServer(),
+    () => undefined,
+    { answers, everyMs: 1 },
+  );
+  const first = running.current();
+  await vi.advanceTimersByTimeAsync(12);
+  expect(first.stops).toBe(0);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(first.stops).toBe(1);
+  vi.useRealTimers();
+  await expect.poll(() => running.current()).not.toBe(first);
+  await running.stop();
 });

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { killWhenSilent } from "./supervise.ts";
 
 const SUPERVISE = new URL("./supervise.ts", import.meta.url).href;
 
@@ -31,4 +32,21 @@ test("a role whose parent has died exits even if its shutdown hangs", async () =
 
 test("a role exits if its parent died before the shutdown handlers were installed", async () => {
   expect(await orphan('process.once("disconnect", () => setImmediate(() => endsGracefully(log)));')).toEqual([0, null]);
+});
+
+test("a role is killed two minutes after its last heartbeat", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const program = `import { endsGracefully } from "${SUPERVISE}"; endsGracefully({});`;
+  const role = spawn(process.execPath, ["--input-type=module", "--eval", program], {
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+  });
+  onTestFinished(() => void role.kill("SIGKILL"));
+  killWhenSilent(role, () => undefined);
+  vi.advanceTimersByTime(115_000);
+  await once(role, "message");
+  vi.advanceTimersByTime(115_000);
+  expect(role.killed).toBe(false);
+  vi.advanceTimersByTime(5_000);
+  expect(await once(role, "exit")).toEqual([null, "SIGKILL"]);
 });

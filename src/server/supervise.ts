@@ -1,7 +1,7 @@
 /**
  * `myriarchd` without `--roles`: one API process and one worker process under one parent, so that a native crash in
- * the worker does not disconnect the agents. A child that dies is restarted with backoff, and the parent exits after
- * both have exited.
+ * the worker does not disconnect the agents. A child that dies or hangs is restarted with backoff, and the parent
+ * exits after both have exited.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
@@ -18,6 +18,9 @@ const MAX_BACKOFF_MS = 15_000;
 const STABLE_MS = 30_000;
 /** Longer than a role's normal shutdown, in which it disconnects agents and hands over activities. */
 const STOP_MS = 30_000;
+const BEAT_MS = 5_000;
+/** Two minutes. Intervals are counted instead of time, so that a suspended machine kills nothing when it wakes. */
+const MISSED_BEATS = 24;
 
 type Options = {
   program: string;
@@ -63,6 +66,7 @@ export async function supervise({ program, args, log, drainTimeoutMs }: Options)
         detached: true,
       });
       children.set(role, child);
+      killWhenSilent(child, () => log.error({ role }, "process does not answer; killing it"));
       const { code, signal } = await ended(child);
       if (stopping.signal.aborted) return;
       if (code === EXIT_CONFIG) {
@@ -81,6 +85,18 @@ export async function supervise({ program, args, log, drainTimeoutMs }: Options)
   for (const role of ROLES) roles.set(role, keep(role));
   await Promise.all(roles.values());
   return exitCode;
+}
+
+/** A role sends heartbeats from its event loop, so they end if the process is stopped or blocked. */
+export function killWhenSilent(child: ChildProcess, onSilent: () => void): void {
+  let missed = 0;
+  const timer = setInterval(() => {
+    if (++missed !== MISSED_BEATS) return;
+    onSilent();
+    child.kill("SIGKILL");
+  }, BEAT_MS).unref();
+  child.on("message", () => (missed = 0));
+  void ended(child).then(() => clearInterval(timer));
 }
 
 const ended = (child: ChildProcess): Promise<{ code: number | null; signal: string | null }> =>
@@ -132,6 +148,10 @@ export function endsGracefully(log: Logger, orphanMs = STOP_MS): Ending {
   };
   if (process.send !== undefined) {
     process.on("disconnect", orphaned);
+    // With a callback, a closed channel raises no error.
+    const beat = (): unknown => process.send?.("heartbeat", undefined, undefined, () => undefined);
+    setInterval(beat, BEAT_MS).unref();
+    beat();
     // The parent may have died while this role's code was loading.
     if (!process.connected) orphaned();
   }

@@ -1,5 +1,7 @@
 /** The server and the depot as child processes, and their log files. */
+import { once } from "node:events";
 import { copyFile, readdir, stat, truncate } from "node:fs/promises";
+import { get } from "node:http";
 import { join } from "node:path";
 import type { Layout } from "../domain/config/standalone.ts";
 import { MAX_LOG_BYTES } from "../embedded/child.ts";
@@ -9,23 +11,40 @@ import { programPath, startProgram, untilLogged, type Program } from "../embedde
 import { isWorkerReady, roleFailure } from "../embedded/server-log.ts";
 
 const READY_MS = 180_000;
+export const PROBE_MS = 10_000;
 const ROTATE_EVERY_MS = 60_000;
 
-const asServer = (child: Program): Server => ({ child, stop: async () => void (await child.stop()) });
+type Started = Server & { probeUrl: string };
 
-export async function startDepot({ folder, depotConfig }: Layout, signal: AbortSignal): Promise<Server> {
+const asServer = (child: Program, url: unknown): Started => ({
+  child,
+  probeUrl: new URL("/healthz", String(url)).href,
+  stop: async () => void (await child.stop()),
+});
+
+/** Any status counts: a program that lacks its database or disk does not hang, and a restart would not help. */
+export async function programAnswers({ probeUrl }: Started): Promise<boolean> {
+  const request = get(probeUrl, { agent: false, signal: AbortSignal.timeout(PROBE_MS) });
+  await once(request, "response");
+  request.on("error", () => undefined).destroy();
+  return true;
+}
+
+export async function startDepot({ folder, depotConfig }: Layout, signal: AbortSignal): Promise<Started> {
   const program = { name: "depot", script: programPath("myriarch-depot"), args: ["--config", depotConfig] };
-  return asServer(await startProgram({ ...program, dataDir: folder, readyMs: READY_MS, signal }));
+  const child = await startProgram({ ...program, dataDir: folder, readyMs: READY_MS, signal });
+  return asServer(child, child.ready.url);
 }
 
 /** Resolves when both the API and the worker are ready. */
-export async function startServer({ folder, serverConfig }: Layout, signal: AbortSignal): Promise<Server> {
+export async function startServer({ folder, serverConfig }: Layout, signal: AbortSignal): Promise<Started> {
+  await endLeftovers(serverConfig);
   const program = { name: "myriarchd", script: programPath("myriarchd"), args: ["--config", serverConfig] };
   const wait = { signal, failure: roleFailure };
   const child = await startProgram({ ...program, ...wait, dataDir: folder, readyMs: READY_MS });
   try {
     await untilLogged(child, (lines) => isWorkerReady(lines) || undefined, { ...wait, withinMs: READY_MS });
-    return asServer(child);
+    return asServer(child, child.ready["metrics"]);
   } catch (error) {
     await child.stop();
     throw error;
@@ -36,14 +55,10 @@ export async function startServer({ folder, serverConfig }: Layout, signal: Abor
  * Kills programs left over from a killed run. They would exit on their own, but keep their ports until then, and
  * SIGKILL is safe for all of them. The search repeats because the supervising process may just have restarted a role.
  */
-export async function endLeftovers({ serverConfig, depotConfig }: Layout): Promise<void> {
+export async function endLeftovers(...configFiles: string[]): Promise<void> {
   const isOurs = (args: string[]): boolean => {
-    const [script = "", option, file] = args.at(-2) === "--roles" ? args.slice(-5) : args.slice(-3);
-    return (
-      /\/myriarch(d|-depot)\.[jt]s$/.test(script) &&
-      option === "--config" &&
-      (file === serverConfig || file === depotConfig)
-    );
+    const [script = "", option, file = ""] = args.at(-2) === "--roles" ? args.slice(-5) : args.slice(-3);
+    return /\/myriarch(d|-depot)\.[jt]s$/.test(script) && option === "--config" && configFiles.includes(file);
   };
   for (let left = findProcesses(isOurs); left.length > 0; left = findProcesses(isOurs))
     await Promise.all(left.map((process) => endProcess(process, [{ signal: "SIGKILL", waitMs: 60_000 }])));
