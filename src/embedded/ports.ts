@@ -1,8 +1,8 @@
 /** The ports of one data folder. Each is chosen once and saved, and replaced only if another program takes it. */
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { readFile, rename, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
+import { readRebuildable, writeFileWhole } from "./files.ts";
 
 const CONNECT_MS = 10_000;
 /**
@@ -19,11 +19,10 @@ export type PortBook = {
 
 /** The caller holds the data folder's lock, so no other process writes `file`. */
 export async function openPortBook(file: string, log: (line: string) => void): Promise<PortBook> {
-  const kept = new Map<string, number>(Object.entries(await readPorts(file)));
-  const save = async (): Promise<void> => {
-    await writeFile(`${file}.tmp`, `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`, { mode: 0o600 });
-    await rename(`${file}.tmp`, file);
-  };
+  const saved = Object.entries(await readRebuildable(file));
+  const kept = new Map(saved.filter((entry): entry is [string, number] => Number.isInteger(entry[1])));
+  const save = (): Promise<void> =>
+    writeFileWhole(file, `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`, 0o600);
   // Calls are serialized, so that two callers never get the same port or write the file at the same time.
   let last: Promise<unknown> = Promise.resolve();
   const inTurn = <T>(work: () => Promise<T>): Promise<T> => {
@@ -93,19 +92,4 @@ function listenOnce(port: number): Promise<void> {
     server.once("error", reject);
     server.listen({ port, host: "127.0.0.1", exclusive: true }, () => server.close(() => resolve()));
   });
-}
-
-async function readPorts(file: string): Promise<Record<string, number>> {
-  let text: string;
-  try {
-    text = await readFile(file, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return {};
-    throw error;
-  }
-  const value: unknown = JSON.parse(text);
-  if (typeof value !== "object" || value === null) throw new Error(`${file} is not a valid ports file; delete it`);
-  return Object.fromEntries(
-    Object.entries(value).filter((entry): entry is [string, number] => Number.isInteger(entry[1])),
-  );
 }

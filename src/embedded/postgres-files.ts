@@ -4,10 +4,12 @@
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { chmod, mkdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { makeFolder } from "../files/make-folder.ts";
+import { ignoreMissing, readKept, writeFileWhole } from "./files.ts";
 
 const run = promisify(execFile);
 
@@ -75,10 +77,19 @@ async function lookUp(name: string): Promise<Account | undefined> {
   return uid === undefined || gid === undefined || uid === 0 ? undefined : { uid, gid };
 }
 
-async function reachableHome(dataDir: string, account: Account, log: (line: string) => void): Promise<string> {
+/** PostgreSQL's home, if it is outside the data folder. */
+export async function movedHome(dataDir: string): Promise<string | undefined> {
   const pointer = join(dataDir, POINTER);
-  const moved = await readFile(pointer, "utf8").catch(ignoreMissing);
-  if (moved !== undefined) return moved.trim();
+  const text = await readKept(pointer);
+  if (text === undefined) return undefined;
+  const home = text.trim();
+  if (home !== "" && (text.endsWith("\n") || existsSync(join(home, "data", "PG_VERSION")))) return home;
+  throw new Error(`${pointer} is damaged. Write the path of this installation's folder in ${MOVED_ROOT} into it`);
+}
+
+async function reachableHome(dataDir: string, account: Account, log: (line: string) => void): Promise<string> {
+  const moved = await movedHome(dataDir);
+  if (moved !== undefined) return moved;
   const here = join(dataDir, "postgres");
   await mkdir(here, { recursive: true });
   await chmod(here, 0o755); // regardless of the umask
@@ -93,7 +104,7 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
       `PostgreSQL's account (uid ${account.uid}) can access neither ${here} nor ${there}: set DATABASE_URL`,
     );
   await rm(here, { recursive: true, force: true });
-  await writeFile(pointer, `${there}\n`, { mode: 0o644 });
+  await writeFileWhole(join(dataDir, POINTER), `${there}\n`);
   log(`PostgreSQL's account cannot access ${here}; its data is in ${there}`);
   return there;
 }
@@ -103,7 +114,3 @@ const reaches = ({ uid, gid }: Account, folder: string): Promise<boolean> =>
     () => true,
     () => false, // `cd` failed, so the account has no access
   );
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
-}

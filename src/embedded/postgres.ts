@@ -1,18 +1,16 @@
 /**
  * Runs PostgreSQL on loopback, with its cluster in the data folder. The data survives however the parent process ends.
  */
-import { execFile } from "node:child_process";
-import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
-import { chmod, chown, mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import pg from "pg";
-import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
+import { withConnection } from "../store/connections.ts";
+import { logTail, startChild, within, type Child } from "./child.ts";
+import { keptSecret } from "./files.ts";
 import type { PortBook } from "./ports.ts";
+import { createCluster, endOrphan, setPassword, STOP, USER } from "./postgres-cluster.ts";
 import { preparePostgresHome, type PostgresHome } from "./postgres-files.ts";
 import { DEFAULT_MAJOR, ensurePostgres, type PostgresProgram, type WantedMajor } from "./postgres-program.ts";
-import { endProcess, findProcesses } from "./processes.ts";
 
 export type PostgresOptions = {
   dataDir: string;
@@ -27,20 +25,10 @@ export type PostgresOptions = {
 };
 export type Postgres = { url: string; port: number; program: PostgresProgram; child: Child; stop(): Promise<void> };
 
-/**
- * SIGINT is a fast shutdown; SIGTERM would wait indefinitely for open sessions. After SIGQUIT, the next start runs
- * crash recovery.
- */
-const STOP: readonly StopStep[] = [
-  { signal: "SIGINT", waitMs: 10_000 },
-  { signal: "SIGQUIT", waitMs: 5_000 },
-  { signal: "SIGKILL", waitMs: 5_000 },
-];
 const READY_MS = 60_000;
-const USER = "myriarch";
 const DATABASE = "myriarch";
 const CLIENT_VARIABLE = /^PG(SSL\w*|OPTIONS|CLIENT_?ENCODING|REPLICATION|BINARY)$/;
-const run = promisify(execFile);
+const [WRONG_PASSWORD, STARTING_UP] = ["28P01", "57P03"];
 const PORT_TAKEN = "could not create any TCP/IP sockets";
 /** Failures worth a retry: another program took the port, or sessions of a killed server are still running. */
 const PASSING = new RegExp(`${PORT_TAKEN}|pre-existing shared memory block`);
@@ -51,30 +39,41 @@ const PASSING = new RegExp(`${PORT_TAKEN}|pre-existing shared memory block`);
  */
 export async function startPostgres(options: PostgresOptions): Promise<Postgres> {
   const { log, signal, major = DEFAULT_MAJOR } = options;
-  // The driver would apply these to our connections and those of our children, but they are meant for another server.
-  for (const name of Object.keys(process.env))
-    if (CLIENT_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
+  ignoreClientVariables();
   const home = await preparePostgresHome(options.dataDir, log);
   const program = await ensurePostgres(home, major, { log, signal, env: process.env });
-  const password = await keepPassword(join(options.dataDir, "postgres-password"));
+  const passwordFile = join(options.dataDir, "postgres-password");
+  let password = await keptSecret(passwordFile);
   await createCluster(home, program, password);
-  await endOrphan(home, log);
+  await endOrphan(home.cluster, log);
   for (let attempt = 1; ; attempt += 1) {
     signal?.throwIfAborted();
     const port = await options.ports.take("postgres");
     const child = await startServer(home, program.bin, port, options);
     try {
       const url = (database: string): string => `postgres://${USER}:${password}@127.0.0.1:${port}/${database}`;
-      await untilAnswers(url("postgres"), child, signal);
+      await untilAnswers(url("postgres"), home.cluster, child, signal);
       await createDatabase(url("postgres"));
       return { url: url(DATABASE), port, program, child, stop: async () => void (await child.stop()) };
     } catch (error) {
       const said = logTail(child, 40);
       await child.stop();
-      if (attempt >= 5 || !PASSING.test(said)) throw error;
+      if (attempt >= 5) throw error;
+      if (codeOf(error) === WRONG_PASSWORD) {
+        log(`${passwordFile} was lost or damaged; PostgreSQL gets a new password`);
+        await rm(passwordFile);
+        password = await keptSecret(passwordFile);
+        await setPassword(home, program, password);
+      } else if (!PASSING.test(said)) throw error;
       if (said.includes(PORT_TAKEN)) await options.ports.forget("postgres");
     }
   }
+}
+
+/** The driver would apply these to our connections and those of our children, but they are meant for another server. */
+export function ignoreClientVariables(): void {
+  for (const name of Object.keys(process.env))
+    if (CLIENT_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
 }
 
 async function startServer(home: PostgresHome, bin: string, port: number, options: PostgresOptions): Promise<Child> {
@@ -86,6 +85,7 @@ async function startServer(home: PostgresHome, bin: string, port: number, option
     log_timezone: "UTC",
     // Only some builds have JIT compilation, and it slows down short queries.
     jit: "off",
+    max_wal_size: "256MB",
     ...options.settings,
   };
   return startChild({
@@ -106,100 +106,35 @@ async function startServer(home: PostgresHome, bin: string, port: number, option
   });
 }
 
-/** This file (0600) has the only copy of the password. PostgreSQL stores just the SCRAM verifier. */
-async function keepPassword(file: string): Promise<string> {
-  const kept = await readFile(file, "utf8").catch(missing);
-  if (kept !== undefined && kept.trim() !== "") return kept.trim();
-  const password = randomBytes(24).toString("base64url");
-  await writeFile(`${file}.tmp`, `${password}\n`, { mode: 0o600 });
-  await rename(`${file}.tmp`, file);
-  return password;
-}
-
-/** Creates the cluster under a temporary name, so that a killed `initdb` leaves no partial cluster. */
-async function createCluster(
-  { home, cluster, account }: PostgresHome,
-  { bin, major }: PostgresProgram,
-  password: string,
-): Promise<void> {
-  if ((await stat(cluster).catch(missing)) !== undefined) return;
-  const tmp = `${cluster}.tmp`;
-  const passwordFile = join(home, "initdb-password");
-  await rm(tmp, { recursive: true, force: true });
-  await rm(passwordFile, { force: true });
-  try {
-    await mkdir(tmp, { mode: 0o700 });
-    await writeFile(passwordFile, password, { mode: 0o600, flag: "wx" });
-    if (account !== undefined) {
-      await chown(tmp, account.uid, account.gid);
-      await chown(passwordFile, account.uid, account.gid);
-    }
-    // Use a fixed environment. Otherwise the LANG and TZ of the first start would be stored in the cluster.
-    await run(
-      join(bin, "initdb"),
-      ["-D", tmp, "-U", USER, "-E", "UTF8", "--locale=C", ...unicodeRules(major)].concat([
-        "--auth=scram-sha-256",
-        `--pwfile=${passwordFile}`,
-        "--no-instructions",
-      ]),
-      { cwd: home, env: { LC_ALL: "C", TZ: "UTC" }, ...account },
-    );
-    await chmod(tmp, 0o700);
-    await rename(tmp, cluster);
-  } finally {
-    await rm(passwordFile, { force: true });
-  }
-}
-
-/** Text sorts by code point in every version. These options add Unicode's case rules. */
-function unicodeRules(major: number): string[] {
-  if (major >= 17) return ["--locale-provider=builtin", "--builtin-locale=C.UTF-8"];
-  return hasUtf8Locale() ? ["--lc-ctype=C.UTF-8"] : [];
-}
-
-const hasUtf8Locale = (): boolean =>
-  ["C.utf8", "C.UTF-8"].some((folder) => existsSync(join("/usr/lib/locale", folder)));
-
-/**
- * Stops an orphaned server on this cluster, or removes a stale PID file. PostgreSQL refuses to start if that file is
- * empty or names any live process of the same user, and PIDs are reused.
- */
-async function endOrphan({ cluster }: PostgresHome, log: (line: string) => void): Promise<void> {
-  const orphans = findProcesses(
-    ([command, ...args]) => command?.endsWith("/postgres") === true && args.includes(cluster),
-  );
-  for (const orphan of orphans) {
-    log(`stopping PostgreSQL (process ${orphan.pid}), left over from a run that was killed`);
-    await endProcess(orphan, STOP);
-  }
-  await rm(join(cluster, "postmaster.pid"), { force: true });
-}
-
 /** Waits until a query succeeds. During recovery, the port already accepts connections but queries fail. */
-async function untilAnswers(url: string, child: Child, signal: AbortSignal | undefined): Promise<void> {
-  const deadline = performance.now() + READY_MS;
-  for (;;) {
+async function untilAnswers(url: string, cluster: string, child: Child, signal?: AbortSignal): Promise<void> {
+  for (let deadline = performance.now() + READY_MS; ; await within(child.exited, 50)) {
     signal?.throwIfAborted();
     const failure = await answerOnce(url);
     if (failure === undefined) return;
+    if (codeOf(failure) === WRONG_PASSWORD) throw failure;
+    // Recovery takes as long as it takes. A stop would only make it begin again.
+    if (codeOf(failure) === STARTING_UP) deadline = performance.now() + READY_MS;
     if (child.exit() !== undefined || performance.now() > deadline)
-      throw new Error(`PostgreSQL is not responding (${failure.message}). Last log lines:\n${logTail(child)}`);
-    await within(child.exited, 50);
+      throw new Error(
+        `PostgreSQL is not responding (${failure.message}). If files in ${cluster} are damaged, restore a backup. ` +
+          `Last log lines:\n${logTail(child)}`,
+      );
   }
 }
 
-async function answerOnce(url: string): Promise<Error | undefined> {
-  const client = new pg.Client({ connectionString: url, connectionTimeoutMillis: 5_000 });
-  client.on("error", () => undefined); // the failed call below returns the error
-  try {
-    await client.connect();
-    await client.query("select 1");
-    return undefined;
-  } catch (error) {
-    return error as Error;
-  } finally {
-    await client.end();
-  }
+const codeOf = (error: unknown): string | undefined => (error instanceof pg.DatabaseError ? error.code : undefined);
+
+const answerOnce = (url: string): Promise<Error | undefined> =>
+  withConnection(url, "myriarch-probe", (client) => client.query("select 1")).then(
+    () => undefined,
+    (error: Error) => error,
+  );
+
+/** An error such as "too many clients" is an answer too. */
+export async function postgresAnswers({ url }: Postgres): Promise<boolean> {
+  const failure = await answerOnce(url);
+  return failure === undefined || codeOf(failure) !== undefined;
 }
 
 async function createDatabase(url: string): Promise<void> {
@@ -211,8 +146,4 @@ async function createDatabase(url: string): Promise<void> {
   } finally {
     await client.end();
   }
-}
-
-function missing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

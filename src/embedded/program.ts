@@ -1,10 +1,11 @@
 /** Starts Myriarch's programs as child processes, with a log file and a ready line. They exit with their parent. */
 import { existsSync } from "node:fs";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
-import { endProcess, inspectProcess, type ProcessInfo } from "./processes.ts";
+import { readRebuildable } from "./files.ts";
+import { endProcess, inspectProcess } from "./processes.ts";
 
 export type ProgramOptions = {
   /**
@@ -104,16 +105,12 @@ function readyLineOf(lines: readonly string[]): ReadyLine | undefined {
 async function remember(note: string, pid: number): Promise<void> {
   const process = inspectProcess(pid);
   if (process === undefined) return; // already exited; the wait for readiness reports why
-  await writeFile(`${note}.tmp`, JSON.stringify(process));
-  await rename(`${note}.tmp`, note);
+  await writeFile(note, JSON.stringify(process));
 }
 
 async function endEarlier(note: string): Promise<void> {
-  const text = await readFile(note, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
-  if (text === undefined) return;
-  const earlier = JSON.parse(text) as ProcessInfo;
-  if (inspectProcess(earlier.pid)?.started === earlier.started) await endProcess(earlier, STOP);
+  const { pid, started } = await readRebuildable(note);
+  const earlier = inspectProcess(Number(pid));
+  if (earlier !== undefined && earlier.started === started) await endProcess(earlier, STOP);
   await rm(note, { force: true });
 }

@@ -2,17 +2,17 @@
  * A real Temporal server with its Web UI on loopback (`temporal server start-dev` with a database file). A second server
  * on the same file would start without complaint, so one that still runs on our file is ended first, whatever its port.
  */
-import { existsSync } from "node:fs";
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { Connection } from "@temporalio/client";
+import { Connection, isGrpcServiceError } from "@temporalio/client";
 import { DIRECT } from "../temporal/direct.ts";
 import { SEARCH_ATTRIBUTES } from "../temporal/messages.ts";
 import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
 import { accepts, type PortBook } from "./ports.ts";
 import { endProcess, findProcesses } from "./processes.ts";
 import { findMissingSearchAttributes, registerSearchAttributes, setRetention } from "../temporal/namespace.ts";
-import { ensureTemporal, knownFlags, serverVersionOf, type FoundProgram } from "./temporal-program.ts";
+import { creatorOf, DAMAGE, databaseIn, prepareDatabase, setAsideDamaged } from "./temporal-file.ts";
+import { ensureTemporal, knownFlags, type FoundProgram } from "./temporal-program.ts";
 
 export type TemporalOptions = {
   dataDir: string;
@@ -26,6 +26,8 @@ export type TemporalOptions = {
   uiPath?: string | undefined;
   /** How long the histories of closed workflows are kept. Default: 90 days. */
   retentionMs?: number | undefined;
+  /** Sets the histories aside if the version that wrote them cannot be installed. */
+  anyVersion?: boolean | undefined;
   /** Aborts the start. */
   signal?: AbortSignal | undefined;
 };
@@ -45,6 +47,9 @@ const STOP: readonly StopStep[] = [
 /** Older versions lack some of these, and work without them. */
 const NEWER_FLAGS = ["--disable-config-env", "--disable-config-file", "--ui-disable-news-fetch"];
 const READY_MS = 60_000;
+const PROBE_MS = 10_000;
+/** gRPC's NOT_FOUND and RESOURCE_EXHAUSTED. */
+const ANSWERS: ReadonlySet<number> = new Set([5, 8]);
 const RETENTION_MS = 90 * 86_400_000;
 /** The shortest retention that Temporal accepts. */
 const MIN_RETENTION_MS = 3_600_000;
@@ -78,9 +83,11 @@ export const LEAN_TEMPORAL = [
 export async function startTemporal(options: TemporalOptions): Promise<Temporal> {
   const folder = join(options.dataDir, "temporal");
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  const database = join(folder, "temporal.db");
-  const createdBy = existsSync(database) ? await readFile(join(folder, "version"), "utf8").catch(missing) : undefined;
-  const program = await ensureTemporal(options.log, process.env, options.signal, createdBy);
+  const database = databaseIn(folder);
+  const find = (createdBy?: string): Promise<FoundProgram> =>
+    ensureTemporal(options.log, process.env, options.signal, createdBy);
+  const matching = find(await creatorOf(folder));
+  const program = await (options.anyVersion === true ? matching.catch(() => find()) : matching);
   const settings = [...SETTINGS, ...(options.settings ?? [])].flatMap((setting) => ["--dynamic-config-value", setting]);
   const flags = [
     ...(await knownFlags(program, NEWER_FLAGS)),
@@ -89,7 +96,7 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
     ...(options.uiPath === undefined ? [] : ["--ui-public-path", options.uiPath]),
   ];
   await endOrphans(database, options.log);
-  await setAsideOtherVersion(folder, database, createdBy, program.version, options.log);
+  await prepareDatabase(folder, program.version, options.log);
   for (let attempt = 1; ; attempt += 1) {
     options.signal?.throwIfAborted();
     const [port, uiPort] = [await options.ports.take("temporal"), await options.ports.take("temporal-ui")];
@@ -103,6 +110,11 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
       // Read the full log, because a long stack trace may follow the cause.
       const said = logTail(child, Infinity);
       await child.stop();
+      // A first start that was killed leaves a sound file with only some of the tables.
+      if (attempt === 1 && DAMAGE.test(said)) {
+        await setAsideDamaged(folder, options.log);
+        continue;
+      }
       if (attempt >= 3 || !/address already in use|can't set (ui )?port/i.test(said)) throw withOrigin(error, program);
       await options.ports.forget("temporal");
       await options.ports.forget("temporal-ui");
@@ -151,28 +163,6 @@ async function endOrphans(database: string, log: (line: string) => void): Promis
   }
 }
 
-/**
- * Renames a database file that another server version created. Temporal creates its schema only in a new file, and
- * never migrates it.
- */
-async function setAsideOtherVersion(
-  folder: string,
-  database: string,
-  before: string | undefined,
-  version: string,
-  log: (line: string) => void,
-): Promise<void> {
-  const note = join(folder, "version");
-  if (before?.trim() === version) return;
-  if (before !== undefined && serverVersionOf(before) !== serverVersionOf(version)) {
-    const aside = `${database}.${before.replaceAll(/[^\w.]+/g, "-").slice(0, 40)}`;
-    for (const suffix of ["", "-wal", "-shm"]) await rename(`${database}${suffix}`, `${aside}${suffix}`).catch(missing);
-    log(`Temporal changed from ${before.trim()} to ${version}: its old histories are in ${aside}`);
-  }
-  await writeFile(`${note}.tmp`, `${version}\n`);
-  await rename(`${note}.tmp`, note);
-}
-
 async function untilServes(
   address: string,
   uiUrl: string | undefined,
@@ -217,6 +207,18 @@ async function prepareNamespace(
   }
 }
 
-function missing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
+/** Asks for a workflow that does not exist. Unlike a health check, that needs the history service and the file. */
+export async function temporalAnswers({ address }: Temporal): Promise<boolean> {
+  const connection = Connection.lazy({ ...DIRECT, address, interceptors: [] });
+  const request = { namespace: NAMESPACE, execution: { workflowId: "liveness-probe" } };
+  try {
+    await connection.withDeadline(Date.now() + PROBE_MS, () =>
+      connection.workflowService.describeWorkflowExecution(request),
+    );
+    return true;
+  } catch (error) {
+    return isGrpcServiceError(error) && ANSWERS.has(error.code);
+  } finally {
+    await connection.close();
+  }
 }
