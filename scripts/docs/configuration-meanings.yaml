@@ -6,6 +6,8 @@ myriarchd:
   server.tls.certFile: "Certificate chain (PEM), read at startup. Enables TLS; requires `keyFile`"
   server.tls.keyFile: "Private key of the certificate"
   server.tls.clientCaFile: "CA of agents' client certificates. An agent without a token is identified as `cert:` plus its certificate's common name, or else its first alternative name. Other clients need no certificate"
+  server.alsoListen: "Further addresses of the same listener. One that is taken is logged, and does not prevent the start"
+  server.earlierUrls: "Former values of `server.publicUrl` that [hosts may still use](../operate/standalone.md#change-the-url). They count as `artifacts.agentBaseUrls`"
   server.trustedProxies: "Proxies whose `X-Forwarded-For` is trusted: addresses, networks (`10.0.0.0/8`), `loopback`, `linklocal` or `uniquelocal`. The header is read from its end while each hop is trusted. The resulting address is used in logs and to limit failed authentications, for the API and both OpAMP transports. If empty, all agents behind a proxy share its address"
   secrets.keyFile: "File with the key that signs download tokens and encrypts effective configurations. Can be [rotated](../operate/security.md#rotate-secrets) without a restart"
   secrets.previousKeyFile: "An earlier key, read at startup and used only to decrypt and verify. An `accept:` line in `keyFile` does the same without a restart"

@@ -4,7 +4,8 @@
  */
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import type { Socket } from "node:net";
+import { createServer as createTcpServer, type Socket } from "node:net";
+import type { Address } from "../domain/config/server-schema.ts";
 
 /** All values are PEM text. */
 export type ListenerTls = { cert: string; key: string; clientCa?: string };
@@ -66,4 +67,11 @@ export function createListenerServer(
     handler,
   );
   return trackConnections(server, "secureConnection");
+}
+
+/** Passes the connections of another address to `server`. Returns a function that stops accepting them. */
+export function alsoListen(server: Server, address: Address, onError: (error: Error) => void): () => void {
+  const further = createTcpServer({ noDelay: true }, (socket) => server.emit("connection", socket));
+  further.on("error", onError).listen({ ...address, backlog: LISTEN_BACKLOG });
+  return () => void further.close();
 }

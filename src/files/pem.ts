@@ -1,5 +1,6 @@
 /** Checks certificates and keys before a connection needs them. Problems name the file, never its content. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 
 export type PemFile = { file: string; pem: string };
@@ -36,3 +37,15 @@ function errorOf(parse: () => unknown): string | undefined {
     return error instanceof Error ? error.message : String(error);
   }
 }
+
+/** The URL's host name, or its IP address without brackets. */
+export const hostOf = (url: string): string => new URL(url).hostname.replaceAll(/^\[|\]$/g, "");
+
+/** Whether the first certificate in `pem` names the URL's host. */
+export function coversUrl(pem: string, url: string): boolean {
+  const [certificate, host] = [new X509Certificate(pem), hostOf(url)];
+  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
+}
+
+/** Whether `pem` has a certificate and its private key. */
+export const isKeyPair = (pem: string): boolean => pairProblem({ file: "", pem }, { file: "", pem }) === undefined;

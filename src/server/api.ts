@@ -1,11 +1,12 @@
 /** The API process: REST, web UI, webhook, OpAMP and downloads. Keeps nothing that `kill -9` could lose. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import { buildApi } from "../api/app.ts";
 import { createEventHub } from "../api/observe/event-hub.ts";
 import { createGitSyncWaker } from "../api/temporal/wake-workflows.ts";
-import { LISTEN_BACKLOG } from "../api/listener.ts";
+import { alsoListen, LISTEN_BACKLOG } from "../api/listener.ts";
 import { createMetrics, serveMetrics } from "../api/observe/metrics.ts";
 import { keepReencrypting } from "../api/opamp/effective-config/reencrypt.ts";
 import { createOpampServer } from "../api/opamp/server.ts";
@@ -19,7 +20,7 @@ import { identityOf } from "./identity.ts";
 import { keepVersionHistory } from "./keep-version-history.ts";
 import { openShared } from "./load.ts";
 import { createPlugins } from "./plugins.ts";
-import { endsGracefully } from "./supervise.ts";
+import { endsGracefully, type Ending } from "./supervise.ts";
 import { startTracing } from "./telemetry.ts";
 import { followListenerTls, readListenerTls } from "./tls-files.ts";
 import { followDepotTokens } from "./secrets.ts";
@@ -85,12 +86,23 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   onEnd(() => opamp.close());
   const scraped = await serveMetrics(metrics, settings.telemetry.metricsListen, onError);
   onEnd(() => scraped.close());
-  const { host, port } = settings.server.listen;
-  const address = await app.listen({ host, port, backlog: LISTEN_BACKLOG });
-  // Fastify does not know whether a custom server uses TLS.
-  const url = settings.server.tls === undefined ? address : address.replace(/^http:/, "https:");
+  const url = await listen(app, settings.server, log, onEnd);
   log.info({ url, metrics: scraped.url }, "listening");
   logOutput("stdout").write(`${JSON.stringify({ ready: true, role: "api", url, metrics: scraped.url })}\n`);
+}
+
+/** Returns the URL of `server.listen`. */
+async function listen(
+  app: FastifyInstance,
+  server: ServerSettings["server"],
+  log: Logger,
+  onEnd: Ending["onEnd"],
+): Promise<string> {
+  const url = await app.listen({ ...server.listen, backlog: LISTEN_BACKLOG });
+  for (const address of server.alsoListen ?? [])
+    onEnd(alsoListen(app.server, address, (err) => log.error({ err, ...address }, "cannot use server.alsoListen")));
+  // Fastify does not know whether a custom server uses TLS.
+  return server.tls === undefined ? url : url.replace(/^http:/, "https:");
 }
 
 async function declareDepots(pool: Pool, { depots }: ServerSettings, log: Logger): Promise<void> {

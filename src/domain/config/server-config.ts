@@ -33,7 +33,9 @@ export type ServerSettings = {
   mode: "production" | "development";
   server: {
     listen: Address;
+    alsoListen?: Address[];
     publicUrl: string;
+    earlierUrls?: string[];
     /** Paths of PEM files. Absent if the server does not terminate TLS itself. */
     tls?: { certFile: string; keyFile: string; clientCaFile?: string };
     trustedProxies: string[];
@@ -226,12 +228,12 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
 
 function checkUrls(it: ServerFile, report: Report): void {
   const production = it.mode === "production";
-  const publicUrl = readUrl(it.server.publicUrl, ["http:", "https:"]);
-  if (publicUrl === undefined) report(["server", "publicUrl"], "must be an absolute http or https URL");
-  else {
-    if (extras(publicUrl)) report(["server", "publicUrl"], "must not have a path, query, fragment or credentials");
-    if (production && publicUrl.protocol === "http:")
-      report(["server", "publicUrl"], "http requires mode: development; use https in production");
+  for (const [index, value] of [it.server.publicUrl, ...it.server.earlierUrls].entries()) {
+    const at = ["server", index === 0 ? "publicUrl" : "earlierUrls"];
+    const url = readUrl(value, ["http:", "https:"]);
+    if (url === undefined) report(at, "must be an absolute http or https URL");
+    else if (extras(url)) report(at, "must not have a path, query, fragment or credentials");
+    if (production && url?.protocol === "http:") report(at, "http requires mode: development; use https in production");
   }
   it.artifacts.agentBaseUrls.forEach((value, index) => {
     const at = ["artifacts", "agentBaseUrls"];
@@ -352,17 +354,21 @@ const tlsFiles = ({
   ...(clientCaFile !== undefined && { clientCaFile }),
 });
 
+const listenerSettings = ({ alsoListen, earlierUrls, ...server }: ServerFile["server"]): ServerSettings["server"] => ({
+  listen: server.listen,
+  publicUrl: baseUrlOf(server.publicUrl),
+  ...(alsoListen.length > 0 && { alsoListen }),
+  ...(earlierUrls.length > 0 && { earlierUrls: earlierUrls.map(baseUrlOf) }),
+  ...(server.tls !== undefined && { tls: tlsFiles(server.tls) }),
+  trustedProxies: server.trustedProxies,
+});
+
 function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
   const { artifacts, agents, depots, database, temporal } = it;
   const fromEnvironment = overrides.get("database.url");
   return {
     mode: it.mode,
-    server: {
-      listen: it.server.listen,
-      publicUrl: baseUrlOf(it.server.publicUrl),
-      ...(it.server.tls !== undefined && { tls: tlsFiles(it.server.tls) }),
-      trustedProxies: it.server.trustedProxies,
-    },
+    server: listenerSettings(it.server),
     secrets: {
       key: { kind: "file", path: it.secrets.keyFile },
       ...some("previousKey", fileOf(it.secrets.previousKeyFile)),
@@ -379,7 +385,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
       certificateOidcIssuer: artifacts.certificateOidcIssuer,
       distributions: distributionsOf(artifacts),
       downloadTokenTtlMs: artifacts.downloadTokenTtl,
-      agentBaseUrls: artifacts.agentBaseUrls.map(baseUrlOf),
+      agentBaseUrls: [...artifacts.agentBaseUrls, ...it.server.earlierUrls].map(baseUrlOf),
       minCopies: artifacts.minCopies,
       keepForMs: artifacts.keepFor,
       maxConcurrentDownloads: artifacts.maxConcurrentDownloads,

@@ -34,7 +34,9 @@ export const serverSchema = z.strictObject({
   mode: z.enum(["production", "development"]).default("production"),
   server: section({
     listen: listen.prefault("127.0.0.1:8080"),
+    alsoListen: z.array(listen).default([]),
     publicUrl: text,
+    earlierUrls: z.array(text).default([]),
     tls: section({ certFile: text, keyFile: text, clientCaFile: text.optional() }).optional(),
     trustedProxies: z.array(proxies).default([]),
   }),

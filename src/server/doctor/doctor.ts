@@ -17,6 +17,7 @@ import { ONLY_FOR, secretsFor } from "./role.ts";
 import { certificateCheck } from "./certificate.ts";
 import { disksCheck } from "./disks.ts";
 import { restoreCheck } from "./restore.ts";
+import { urlsCheck } from "./urls.ts";
 
 export type DoctorOptions = {
   /** Timeout per check. */
@@ -54,6 +55,7 @@ export async function examine(settings: ServerSettings, { timeoutMs, skip, role 
   const findings = await Promise.all([
     ...[secretsCheck(secrets), foldersCheck(settings, role), certificateCheck(settings)].map(run),
     database,
+    database.then(() => run(urlsCheck(settings, registered !== undefined))),
     database.then(() => run(restoreCheck(settings, registered !== undefined))),
     database.then(() => run(disksCheck(settings, role, registered !== undefined))),
     inTurn(namespaceCheck(settings), searchAttributesCheck(settings)),

@@ -27,6 +27,8 @@ export type AgentRecord = {
   credentialLabels: Record<string, string>;
   /** Set if the host has exchanged the enrollment token for its own credential. */
   hostCredential?: string | null;
+  /** The host and port under which the agent last reached the server. */
+  serverAddress?: string | null;
   hostName: string;
   serviceName: string;
   /** The reported version. A semantic version is stored without its leading `v`. */
@@ -81,7 +83,7 @@ export type AgentWrite = { record: AgentRecord; effectiveConfig: Buffer | null }
 
 const COLUMNS = `uid, ${agentKind("a")} as kind, kind_reason as "kindReason", watched_config as "watchedConfig",
   watched_values as "watchedValues", watched_inputs as "watchedInputs",
-  credential, credential_labels as "credentialLabels",
+  credential, credential_labels as "credentialLabels", server_address as "serverAddress",
   host_name as "hostName", service_name as "serviceName", version, os, arch, attributes, capabilities, connected,
   last_seen_at as "lastSeenAt", sequence_num::text as "sequenceNum", healthy, healthy_since as "healthySince",
   start_time_nanos as "startTimeNanos", unhealthy_components as "unhealthyComponents",
@@ -137,6 +139,7 @@ const WRITTEN: readonly Column[] = [
   ["credential", "text", ({ record }) => record.credential],
   ["credential_labels", "jsonb", ({ record }) => json(record.credentialLabels)],
   ["host_credential", "uuid", ({ record }) => record.hostCredential ?? null],
+  ["server_address", "text", ({ record }) => record.serverAddress ?? null],
   ["host_name", "text", ({ record }) => text(record.hostName)],
   ["service_name", "text", ({ record }) => text(record.serviceName)],
   ["version", "text", ({ record }) => text(record.version)],

@@ -191,7 +191,7 @@ describe("over a WebSocket", () => {
     const opened = once(reader, "open");
     const [asked, socket, head] = await upgraded;
     const credential = { name: "token:x", title: "x", labels: {}, succeeds: [], endsAtMs: undefined };
-    const entrant = { credential, address: "127.0.0.1" };
+    const entrant = { credential, address: "127.0.0.1", serverAddress: null };
     let slow = 0;
     const nobody = (): void => undefined;
     const endOfTurn = createDeferredWrites();

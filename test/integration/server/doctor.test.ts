@@ -216,6 +216,7 @@ test("each wrong setting fails its own check, and no secret is shown", async () 
     certificate: "failed",
     database: "failed",
     listen: "skipped",
+    urls: "skipped",
     restore: "skipped",
     temporal: "failed",
     "search-attributes": "skipped",

@@ -4,6 +4,7 @@
  * proxy's address. Lookups are cached and batched, so this is cheap.
  */
 import type { IncomingMessage } from "node:http";
+import { addressIn } from "../../../domain/agents/server-urls.ts";
 import type { ClientAddress } from "../../http/client-address.ts";
 import { admit, freshQuota } from "./accept-quota.ts";
 import { shownCertificate } from "./client-certificate.ts";
@@ -14,8 +15,8 @@ export type Refusal = {
   code: "unauthenticated" | "rate_limited" | "server_busy" | "database_unavailable";
   retryAfterS?: number;
 };
-/** An authenticated client. */
-export type AuthenticatedClient = { credential: Credential; address: string };
+/** `serverAddress`: the host and port that the client asked for. */
+export type AuthenticatedClient = { credential: Credential; address: string; serverAddress: string | null };
 export type Admission = {
   /** Authenticates the request without reading its body. */
   identify: (request: IncomingMessage) => Promise<AuthenticatedClient | { refusal: Refusal; address: string }>;
@@ -61,7 +62,7 @@ export function createAdmission(deps: Deps): Admission {
         const retryAfterS = later(BUSY_S);
         return { refusal: { status: 503, code: "database_unavailable", retryAfterS }, address };
       }
-      if (credential !== undefined) return { credential, address };
+      if (credential !== undefined) return { credential, address, serverAddress: addressIn(request.headers.host) };
       return refused.isOneMoreTooMany(address)
         ? { refusal: { status: 429, code: "rate_limited", retryAfterS: later(WAIT_S) }, address }
         : { refusal: { status: 401, code: "unauthenticated" }, address };

@@ -4,6 +4,7 @@
  */
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
+import type { AuthenticatedClient } from "../admission/admission.ts";
 import type { Credential } from "../admission/credentials.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
 
@@ -25,6 +26,7 @@ export abstract class Connection {
   abstract readonly transport: "websocket" | "http";
   readonly credential: Credential;
   readonly address: string;
+  readonly serverAddress: string | null;
   /** The current agent. A connection can switch to another UID. */
   agent: Agent | undefined;
   /** The UID that the server assigned in place of `refusedUid`. */
@@ -46,9 +48,10 @@ export abstract class Connection {
   /** An offer may be waiting because the connection was not `ready`. */
   due = false;
 
-  constructor(credential: Credential, address: string, nowMs: number) {
+  constructor({ credential, address, serverAddress }: AuthenticatedClient, nowMs: number) {
     this.credential = credential;
     this.address = address;
+    this.serverAddress = serverAddress;
     this.messageAtMs = nowMs;
     this.aliveAtMs = nowMs;
   }

@@ -5,7 +5,7 @@
 import { decodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
 import { Connection } from "./connection.ts";
-import type { Credential } from "../admission/credentials.ts";
+import type { AuthenticatedClient } from "../admission/admission.ts";
 
 /** Queue limit per agent, for flags and commands. Offers are read only when they can be sent. */
 const MAX_WAITING_MESSAGES = 32;
@@ -17,13 +17,8 @@ export class HttpConnection extends Connection {
   private ended = false;
   private answering = false;
 
-  constructor(
-    credential: Credential,
-    address: string,
-    nowMs: number,
-    onEnd: (connection: HttpConnection, reason: string) => void,
-  ) {
-    super(credential, address, nowMs);
+  constructor(client: AuthenticatedClient, nowMs: number, onEnd: (connection: HttpConnection, reason: string) => void) {
+    super(client, nowMs);
     this.onEnd = onEnd;
   }
 

@@ -4,7 +4,7 @@
  * socket.
  */
 import type { AgentToServer, ServerToAgent } from "../../../protocol/messages.ts";
-import type { Admission, Refusal } from "../admission/admission.ts";
+import type { Admission, AuthenticatedClient, Refusal } from "../admission/admission.ts";
 import type { Connection } from "./connection.ts";
 import type { Credential } from "../admission/credentials.ts";
 import type { Delivery } from "../outbound/deliver-offers.ts";
@@ -14,12 +14,7 @@ import type { Registry } from "../ingest/registry.ts";
 
 export type Polls = {
   /** Handles one message and returns the response. Rejects when the agent could not be read from the database. */
-  converse: (
-    credential: Credential,
-    address: string,
-    message: AgentToServer,
-    data: Buffer,
-  ) => Promise<ServerToAgent | Refusal>;
+  converse: (client: AuthenticatedClient, message: AgentToServer, data: Buffer) => Promise<ServerToAgent | Refusal>;
 };
 type Deps = {
   admission: Admission;
@@ -38,12 +33,12 @@ const OFFER_MS = 2_000;
 export function createPolls(deps: Deps): Polls {
   const queues = new Map<string, { last: Promise<unknown>; waiting: number }>();
   return {
-    async converse(credential, address, message, data) {
+    async converse(client, message, data) {
       const queue = queues.get(message.instanceUid) ?? { last: Promise.resolve(), waiting: 0 };
       if (queue.waiting >= MAX_WAITING) return { status: 429, code: "rate_limited", retryAfterS: MAX_WAITING };
       queues.set(message.instanceUid, queue);
       queue.waiting++;
-      const turn = queue.last.then(() => answer(credential, address, message, data, deps));
+      const turn = queue.last.then(() => answer(client, message, data, deps));
       queue.last = turn.catch(() => undefined);
       try {
         return await turn;
@@ -55,19 +50,18 @@ export function createPolls(deps: Deps): Polls {
 }
 
 async function answer(
-  credential: Credential,
-  address: string,
+  client: AuthenticatedClient,
   message: AgentToServer,
   data: Buffer,
   deps: Deps,
 ): Promise<ServerToAgent | Refusal> {
   const uid = message.instanceUid;
-  const known = ongoing(credential, message, deps.registry);
+  const known = ongoing(client.credential, message, deps.registry);
   if (known === undefined) {
     const full = deps.admission.place();
     if (full !== undefined) return full;
   }
-  const connection = known ?? begin(credential, address, deps);
+  const connection = known ?? begin(client, deps);
   connection.beginAnswer();
   try {
     await deps.receive.message(connection, message, data);
@@ -95,8 +89,8 @@ function ongoing(credential: Credential, message: AgentToServer, registry: Regis
   return !isNew && (agent?.lastSequence ?? 0n) <= message.sequenceNum ? connection : undefined;
 }
 
-function begin(credential: Credential, address: string, { connections, receive }: Deps): HttpConnection {
-  const connection = new HttpConnection(credential, address, performance.now(), (ended, reason) => {
+function begin(client: AuthenticatedClient, { connections, receive }: Deps): HttpConnection {
+  const connection = new HttpConnection(client, performance.now(), (ended, reason) => {
     connections.delete(ended);
     receive.closed(ended, reason);
   });

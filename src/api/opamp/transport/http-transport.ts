@@ -73,7 +73,7 @@ async function serve(
     deps.onRefused(taken, { address, credential, ...(agent !== undefined && { agent }) });
     return refuse(request, response, taken.status, agent, retryOf(taken));
   }
-  const answer = await deps.polls.converse(credential, address, taken.message, taken.data).catch((error: unknown) => {
+  const answer = await deps.polls.converse(identified, taken.message, taken.data).catch((error: unknown) => {
     deps.onError(error);
     return { status: 503, code: "database_unavailable", retryAfterS: later(deps) } satisfies Refusal;
   });

@@ -19,6 +19,7 @@ const NEVER_MS = 3_600_000;
 const entrant = {
   credential: { name: "token:x", title: "x", labels: {}, succeeds: [], endsAtMs: undefined },
   address: "127.0.0.1",
+  serverAddress: null,
 };
 const server = createServer();
 const said: unknown[][] = [];

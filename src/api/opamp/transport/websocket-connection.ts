@@ -73,7 +73,7 @@ export class WebSocketConnection extends Connection {
   private owedUid = "";
 
   constructor(ws: WebSocket, socket: Socket, entrant: AuthenticatedClient, events: WebSocketEvents) {
-    super(entrant.credential, entrant.address, performance.now());
+    super(entrant, performance.now());
     this.ws = ws;
     this.socket = socket;
     this.events = events;
