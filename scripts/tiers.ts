@@ -66,6 +66,7 @@ export const SYSTEM_FILES = {
     "rollouts/rollout-signals",
     "rollouts/rollout-upgrade",
     "rollouts/rollout-windows",
+    "server/standalone-backup",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;
 
@@ -141,6 +142,8 @@ const SLOW_PARTS: Readonly<Record<string, Part>> = {
     "access/teams-generated automation/automation-examples git/commit-wait git/git-host-statuses git/gitops-remotes",
   ),
   "slow-installs": part("e2e", "compose container depot-faults standalone"),
+  "slow-upkeep": part("e2e", "standalone-upkeep"),
+  "slow-rename": part("host", "rename"),
   "slow-fuzzing": part("contract", "api"),
   "slow-scale": part(
     "integration",

@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { fileURLToPath } from "node:url";
 import { createLogger } from "../api/http/logger.ts";
 import { runCheckConfig } from "../server/check-config.ts";
+import { describeUse } from "../domain/agents/server-urls.ts";
 import { isFailure } from "../domain/errors.ts";
 import { prepareOutbound } from "../net/prepare-outbound.ts";
 import { trustSystemCertificates } from "../net/system-ca.ts";
@@ -55,13 +56,40 @@ command
   .option("--git <url>", "Git repository of the fleets (not needed for watching; you can add it later)")
   .option("--git-token-file <file>", "File with a token that can read the repository over HTTPS")
   .option("--url <url>", "URL at which hosts and users reach the server (default: https://HOSTNAME:8443)")
-  .option("--no-server", "Start only PostgreSQL, Temporal and the depot, for a dump or a restore")
+  .option("--drop-url <url...>", "Stop answering under these earlier URLs")
+  .option("--without-depot <node...>", "Skip these lost depots at the first start after a restore")
+  .option("--no-server", "Start only PostgreSQL, Temporal and the depot, for example for pg_dump")
   .action(async (options: StandaloneOptions) => {
     if (Object.keys(command.opts()).length > 0)
       command.error(
         "error: standalone takes neither --config nor --roles; put settings into settings.yaml in the data folder",
       );
     await (await import("../standalone/run.ts")).runStandalone(options);
+  });
+command
+  .command("backup")
+  .description("Back up a standalone installation, running or stopped; see docs/operate/standalone.md")
+  .requiredOption("--data <folder>", "Data folder of the installation")
+  .argument("<file>", "Archive to create (.tar.gz)")
+  .action(async (file: string, { data }: { data: string }) =>
+    (await import("../standalone/backup/back-up.ts")).backUp(data, file, console.log),
+  );
+command
+  .command("restore")
+  .description("Restore a standalone installation, with its rollouts paused; see docs/operate/standalone.md")
+  .requiredOption("--data <folder>", "New or empty data folder")
+  .argument("<file>", "Archive from myriarchd backup, or a tar archive of a stopped installation")
+  .action(async (file: string, { data }: { data: string }) =>
+    (await import("../standalone/backup/restore.ts")).restore(data, file, console.log),
+  );
+command
+  .command("urls")
+  .description("List the hosts that use each of the server's URLs")
+  .option("--json", "Print the list as JSON")
+  .action(async ({ json }: { json?: true }) => {
+    const urls = await (await import("../server/doctor/urls.ts")).readUrlUses(await loadSettings(configFile()));
+    if (urls === undefined) throw new Error("the database is not migrated yet; start the server first");
+    console.log(json ? JSON.stringify({ urls }, null, 2) : urls.map((use) => describeUse(use, Infinity)).join("\n"));
   });
 command
   .command("demo")

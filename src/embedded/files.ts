@@ -13,16 +13,16 @@ export async function writeFileWhole(path: string, text: string, mode = 0o644): 
 
 export async function renameDurably(from: string, to: string): Promise<void> {
   await rename(from, to);
-  await sync(dirname(to));
+  await syncPath(dirname(to));
 }
 
 export async function syncTree(folder: string): Promise<void> {
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }))
-    if (entry.isFile() || entry.isDirectory()) await sync(join(entry.parentPath, entry.name));
-  await sync(folder);
+    if (entry.isFile() || entry.isDirectory()) await syncPath(join(entry.parentPath, entry.name));
+  await syncPath(folder);
 }
 
-async function sync(path: string): Promise<void> {
+export async function syncPath(path: string): Promise<void> {
   const handle = await open(path);
   try {
     await handle.sync();

@@ -86,10 +86,17 @@ export async function freePort(): Promise<number> {
   throw new Error(`no free port on 127.0.0.1 between ${FIRST_PORT} and ${LAST_PORT}`);
 }
 
-function listenOnce(port: number): Promise<void> {
+/** The code of the error that a server would get on this address now, if any. */
+export const listenProblem = (port: number, host: string): Promise<string | undefined> =>
+  listenOnce(port, host).then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => error.code,
+  );
+
+function listenOnce(port: number, host = "127.0.0.1"): Promise<void> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once("error", reject);
-    server.listen({ port, host: "127.0.0.1", exclusive: true }, () => server.close(() => resolve()));
+    server.listen({ port, host, exclusive: true }, () => server.close(() => resolve()));
   });
 }

@@ -22,7 +22,7 @@ export type PostgresHome = {
 };
 
 const MOVED_ROOT = "/var/lib/myriarch";
-export const POINTER = "postgres-moved-to";
+const POINTER = "postgres-moved-to";
 
 /** Finds or creates PostgreSQL's home folder for `dataDir`. Under root, also picks an account that can access it. */
 export async function preparePostgresHome(dataDir: string, log: (line: string) => void): Promise<PostgresHome> {

@@ -23,6 +23,7 @@ test("only these files build an HTTP client; all others use createDispatcher or 
     "cli/pipeline-test/loopback.ts", // sends to its own collector
     "depot/client.ts", // depots are reached directly
     "protocol/agent-client.ts", // is given its agent
+    "standalone/programs.ts", // probes its own child processes
     "updater/container/relay.ts", // calls createProxyAgent
     "updater/credential/call-server.ts", // calls createProxyAgent
     "updater/data-flow/scrape.ts", // reads this host's collector

@@ -1,12 +1,11 @@
 /** The installation's own CA, and the server certificate that it signs. Hosts trust the CA, so renewal does not affect them. */
 import "reflect-metadata";
 import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
 import type { Layout } from "../domain/config/standalone.ts";
-import { keptSecret, writeFileWhole } from "../embedded/files.ts";
+import { keptSecret, readKept, writeFileWhole } from "../embedded/files.ts";
+import { coversUrl, hostOf, isKeyPair } from "../files/pem.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
@@ -17,31 +16,32 @@ const RENEW_DAYS = 550;
 const crypto: typeof globalThis.crypto = webcrypto;
 
 /**
- * Creates the CA and the server certificate if they are missing. Renews a certificate that is aging or is for another
- * host name. Returns the certificate's expiry date.
+ * Creates the CA if it is missing. Replaces a server certificate that is missing, damaged, aging, or for other names
+ * than those of `urls`. Returns the certificate's expiry date.
  */
-export async function ensureCertificate(layout: Layout, publicUrl: string, now: Date): Promise<Date> {
-  const host = new URL(publicUrl).hostname.replaceAll(/^\[|\]$/g, "");
+export async function ensureCertificate(layout: Layout, urls: readonly string[], now: Date): Promise<Date> {
+  const hosts = [...new Set(urls.map(hostOf))];
   const authority = await keptSecret(layout.authority, () => createAuthority(now));
   const ca = new X509Certificate(authority);
   await writeFileWhole(layout.ca, ca.toString());
-  if (existsSync(layout.tls)) {
-    const chain = await readFile(layout.tls, "utf8");
+  const chain = (await readKept(layout.tls)) ?? "";
+  if (isKeyPair(chain)) {
     const kept = new X509Certificate(chain);
-    const isForHost = (isIP(host) === 0 ? kept.checkHost(host) : kept.checkIP(host)) !== undefined;
+    const isForHosts =
+      urls.every((url) => coversUrl(chain, url)) && kept.subjectAltName?.split(", ").length === hosts.length;
     const isFresh = kept.validFromDate <= now && kept.validToDate.getTime() - now.getTime() > RENEW_DAYS * DAY_MS;
-    if (isForHost && isFresh && kept.verify(ca.publicKey) && chain.includes(ca.toString())) return kept.validToDate;
+    if (isForHosts && isFresh && kept.verify(ca.publicKey) && chain.includes(ca.toString())) return kept.validToDate;
   }
-  const issued = await issue(authority, host, now);
+  const issued = await issue(authority, hosts, now);
   // The API finds the CA in the chain, and puts it into the command that enrolls a host.
   await writeFileWhole(layout.tls, issued + ca.toString(), 0o600);
   return new X509Certificate(issued).validToDate;
 }
 
 /** Checks daily whether the certificate needs renewal. The server reloads the renewed file automatically. */
-export function keepRenewing(layout: Layout, publicUrl: string, log: (line: string) => void): void {
+export function keepRenewing(layout: Layout, urls: readonly string[], log: (line: string) => void): void {
   const failed = (error: Error): void => log(`cannot renew the TLS certificate: ${error.message}`);
-  setInterval(() => void ensureCertificate(layout, publicUrl, new Date()).catch(failed), DAY_MS).unref();
+  setInterval(() => void ensureCertificate(layout, urls, new Date()).catch(failed), DAY_MS).unref();
 }
 
 async function createAuthority(now: Date): Promise<string> {
@@ -56,7 +56,7 @@ async function createAuthority(now: Date): Promise<string> {
   return pemOf(await x509.X509CertificateGenerator.createSelfSigned(params, crypto), keys.privateKey);
 }
 
-async function issue(authority: string, host: string, now: Date): Promise<string> {
+async function issue(authority: string, hosts: readonly string[], now: Date): Promise<string> {
   const ca = new x509.X509Certificate(new X509Certificate(authority).toString());
   const caKey = createPrivateKey(authority).export({ type: "pkcs8", format: "der" });
   const keys = await newKeys();
@@ -67,7 +67,9 @@ async function issue(authority: string, host: string, now: Date): Promise<string
     publicKey: keys.publicKey,
     signingKey: await crypto.subtle.importKey("pkcs8", caKey, ALGORITHM, false, ["sign"]),
     extensions: [
-      new x509.SubjectAlternativeNameExtension([{ type: isIP(host) === 0 ? "dns" : "ip", value: host }]),
+      new x509.SubjectAlternativeNameExtension(
+        hosts.map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value })),
+      ),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
       await x509.AuthorityKeyIdentifierExtension.create(ca.publicKey, false, crypto),

@@ -5,7 +5,7 @@ import { parseDocument, stringify } from "yaml";
 import { parseServerConfig, type ServerSettings } from "../domain/config/server-config.ts";
 import { isMapping, type Layout, type Mapping } from "../domain/config/standalone.ts";
 import { formatIssue, type ConfigIssue } from "../domain/config/strict-yaml.ts";
-import { keptSecret, writeFileWhole } from "../embedded/files.ts";
+import { writeFileWhole } from "../embedded/files.ts";
 import { readText } from "../files/read.ts";
 import { publicTrustedRoot } from "../verify/public-root.ts";
 import { refused } from "./state.ts";
@@ -49,17 +49,13 @@ export function checkConfig(
   return { server: result.settings, warnings: result.warnings.map(describe) };
 }
 
-/** Creates the private folders, the generated secrets and Sigstore's public trusted root. */
-export async function prepareFolder(layout: Layout, isNew: boolean): Promise<void> {
+/** Creates the private folders, the settings file and Sigstore's public trusted root. */
+export async function prepareFolder(layout: Layout): Promise<void> {
   // Under root, other accounts can traverse the data folder, as PostgreSQL's must. So each subfolder is private.
   for (const folder of [layout.secrets, layout.enroll, layout.depot, layout.work, layout.logs]) {
     await mkdir(folder, { recursive: true });
     await chmod(folder, 0o700);
   }
-  if (!isNew && !existsSync(layout.authority) && existsSync(layout.ca))
-    throw refused(`${layout.authority} is missing. Restore it, or delete ${layout.ca} and give all hosts the new CA`);
-  for (const file of [layout.key, layout.webhookSecret, layout.depotControlToken, layout.depotReadToken])
-    await keptSecret(file);
   if (!existsSync(layout.settings)) await writeFileWhole(layout.settings, SETTINGS_TEMPLATE, 0o600);
   // Write the root only if it changed, because the server uses the file's date to warn about its age.
   const root = publicTrustedRoot();

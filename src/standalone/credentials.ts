@@ -1,8 +1,9 @@
 /** The first tokens of a standalone installation, and the check that a database is still its own. */
 import type { Layout } from "../domain/config/standalone.ts";
-import { writeFileWhole } from "../embedded/files.ts";
+import { shellWord } from "../domain/shell-word.ts";
+import { readKept, writeFileWhole } from "../embedded/files.ts";
 import { appendAudit } from "../store/auth/audit.ts";
-import { createApiToken, createEnrollmentToken } from "../store/auth/tokens.ts";
+import { createApiToken, createEnrollmentToken, findApiToken } from "../store/auth/tokens.ts";
 import { transaction, type Pool } from "../store/database.ts";
 import { readGeneration } from "../store/depot/depots.ts";
 import { migrate } from "../store/migrate.ts";
@@ -11,9 +12,20 @@ import { refused } from "./state.ts";
 export const ADMIN = "admin";
 const TOKEN_NAME = "standalone";
 
-/** Creates the schema and both tokens, and returns the database's identity. Safe to repeat after a crash. */
-export async function install(pool: Pool, layout: Layout, now: Date): Promise<string> {
+/** Migrates the database, and returns its identity. `known` is undefined at the first start. */
+export async function openInstallation(
+  pool: Pool,
+  layout: Layout,
+  known: string | undefined,
+  now: Date,
+): Promise<string> {
+  if (known !== undefined) await checkInstallation(pool, known);
   await migrate(pool);
+  return known ?? (await install(pool, layout, now));
+}
+
+/** Creates both tokens, and returns the database's identity. Safe to repeat after a crash. */
+async function install(pool: Pool, layout: Layout, now: Date): Promise<string> {
   const origin = { name: TOKEN_NAME, createdBy: "installation", expiresAt: null, at: now };
   const entry = { principal: "installation", action: "tokens.create", outcome: "accepted" } as const;
   await transaction(pool, async (tx) => {
@@ -39,7 +51,19 @@ export async function checkInstallation(pool: Pool, installation: string): Promi
   const { rowCount } = await pool.query("select 1 where to_regclass('installation') is not null");
   if (rowCount !== 0 && (await readGeneration(pool)).epoch === installation) return;
   const problem = rowCount === 0 ? "is empty" : "belongs to another installation";
-  throw refused(
-    `database: it ${problem}. Restore this installation's data into it, or correct database.urlFile or DATABASE_URL`,
-  );
+  throw refused(`database: it ${problem}. Restore a backup, or correct database.urlFile or DATABASE_URL`);
+}
+
+/** The server needs neither token file, but the start tells users to sign in and to enroll hosts with them. */
+export async function tokenWarnings(pool: Pool, layout: Layout, now: Date): Promise<string[]> {
+  const [admin = "", enrollment] = await Promise.all([layout.adminToken, layout.enrollmentToken].map(readKept));
+  const warn = (file: string, command: string): string =>
+    `Warning: ${file} has no valid token. If you need one there, run:\n  (umask 077; ${command} > ${shellWord(file)})`;
+  const recover = `myriarch-first-token --config ${shellWord(layout.serverConfig)} --recover REASON ${ADMIN}`;
+  return [
+    ...((await findApiToken(pool, admin.trim(), now)) ? [] : [warn(layout.adminToken, recover)]),
+    ...(/myr_enroll_[\w-]{43}/.test(enrollment ?? "")
+      ? []
+      : [warn(layout.enrollmentToken, "myrctl tokens create enrollment NAME")]),
+  ];
 }

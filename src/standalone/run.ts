@@ -2,13 +2,15 @@
 import { BRAND } from "../domain/brand.ts";
 import { randomInt } from "node:crypto";
 import { lookup } from "node:dns/promises";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { usesOf } from "../domain/agents/server-urls.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
 import {
   depotConfigOf,
   externalServices,
   layoutOf,
+  originOf,
   serverConfigOf,
   type Addresses,
   type External,
@@ -19,26 +21,30 @@ import {
 import { isFailure } from "../domain/errors.ts";
 import { openDataFolder, type DataFolder } from "../embedded/data-folder.ts";
 import { writeFileWhole } from "../embedded/files.ts";
-import { keepRunning, type Server } from "../embedded/keep-running.ts";
-import { POINTER } from "../embedded/postgres-files.ts";
-import { startPostgres } from "../embedded/postgres.ts";
+import { keepRunning, type Liveness, type Server } from "../embedded/keep-running.ts";
+import { movedHome } from "../embedded/postgres-files.ts";
+import { postgresAnswers, startPostgres } from "../embedded/postgres.ts";
 import { describePostgres, describeTemporal } from "../embedded/services.ts";
-import { startTemporal } from "../embedded/temporal.ts";
+import { startTemporal, temporalAnswers } from "../embedded/temporal.ts";
 import { together } from "../embedded/together.ts";
 import { untilEnd } from "../embedded/until-end.ts";
-import { secretOf } from "../server/secrets.ts";
+import { hostOf } from "../files/pem.ts";
+import { readAgentAddresses } from "../store/agent/server-addresses.ts";
 import { createLoginLink } from "../store/auth/sessions.ts";
-import { openPool, type Pool } from "../store/database.ts";
+import { continueRestore, declareDepots } from "./backup/first-start.ts";
 import { ensureCertificate, keepRenewing } from "./certificates.ts";
 import { checkConfig, prepareFolder, readSettings, writeConfig } from "./configure.ts";
 import { offerContext } from "./context.ts";
-import { ADMIN, checkInstallation, install } from "./credentials.ts";
-import { endLeftovers, keepRotatingLogs, startDepot, startServer } from "./programs.ts";
-import { checkFolder, checkNoReturn, readState, saveState, type Flags, type State } from "./state.ts";
+import { ADMIN, openInstallation, tokenWarnings } from "./credentials.ts";
+import { withDatabase } from "./database.ts";
+import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, startServer } from "./programs.ts";
+import { prepareSecrets } from "./secret-files.ts";
+import { checkFolder, checkNoReturn, readState, refused, saveState, type Flags, type State } from "./state.ts";
+import { checkUrls } from "./urls.ts";
 import { welcomeText } from "./welcome.ts";
 import { logOutput } from "../files/log-output.ts";
 
-export type StandaloneOptions = Flags & { data: string; server: boolean };
+export type StandaloneOptions = Flags & { data: string; server: boolean; withoutDepot?: string[] };
 
 type Plan = {
   layout: Layout;
@@ -49,7 +55,7 @@ type Plan = {
   configWith(temporal: EmbeddedTemporal | undefined): Mapping;
 };
 /** Starts a process, and restarts it until the installation stops. */
-type Keep = <T extends Server>(name: string, start: () => Promise<T>) => Promise<T>;
+type Keep = <T extends Server>(name: string, start: () => Promise<T>, answers: Liveness<T>["answers"]) => Promise<T>;
 
 const log = (line: string): void => logOutput("stdout").write(`${line}\n`);
 
@@ -61,15 +67,15 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
   const { signal } = ending;
   const ended = untilEnd(() => process.exit(130)).then(() => ending.abort());
   const stops: (() => Promise<void>)[] = [];
-  const keep: Keep = async (name, start) => {
-    const running = await keepRunning(name, start, log);
+  const keep: Keep = async (name, start, answers) => {
+    const running = await keepRunning(name, start, log, { answers, everyMs: PROBE_MS });
     stops.push(() => running.stop());
     return running.current();
   };
   try {
     const plan = await makePlan(folder, options);
     await startServices(plan, folder, keep, signal);
-    await (options.server ? serve(plan, keep, signal) : standBy(plan, keep, signal));
+    await (options.server ? serve(plan, options, keep, signal) : standBy(plan, keep, signal));
     keepRotatingLogs(plan.layout.logs, log);
     await ended;
   } catch (error) {
@@ -84,11 +90,11 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
 /** Everything is checked before the options are saved, so that a mistyped one is not remembered. */
 async function makePlan({ path, ports }: DataFolder, flags: Flags): Promise<Plan> {
   const layout = layoutOf(path);
-  const state = await readState(layout.state, flags);
+  const state = await readState(layout, flags);
   const settings = await readSettings(layout.settings);
   const external = externalServices(settings, process.env);
   checkNoReturn(state, external, layout);
-  await endLeftovers(layout);
+  await endLeftovers(layout.serverConfig, layout.depotConfig);
   if (!existsSync(join(path, "ports.json"))) await choosePorts(ports);
   const loopback = async (name: string, wanted?: number) => `127.0.0.1:${await ports.take(name, wanted)}`;
   const addresses = {
@@ -106,8 +112,12 @@ async function makePlan({ path, ports }: DataFolder, flags: Flags): Promise<Plan
     });
   const { server, warnings } = checkConfig(configWith(undefined), settings, layout);
   for (const warning of warnings) log(warning);
+  for (const url of flags.dropUrl ?? [])
+    if (!/^https?:\/\//.test(url) || originOf(url) === server.server.publicUrl)
+      throw refused(`--drop-url: ${url} is no earlier URL. The current one is ${server.server.publicUrl}`);
   await saveState(layout.state, state);
-  await prepareFolder(layout, state.installation === undefined);
+  await prepareFolder(layout);
+  for (const warning of await prepareSecrets(layout, state.installation === undefined)) log(warning);
   // Relative paths in the settings mean the same here as in the child processes.
   process.chdir(path);
   return { layout, state, external, addresses, server, configWith };
@@ -130,17 +140,24 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
   const database = async (signal: AbortSignal): Promise<void> => {
     if (external.database)
       return log(`PostgreSQL: external${process.env["DATABASE_URL"] ? " (DATABASE_URL is set)" : ""}`);
-    const postgres = await keep("PostgreSQL", () => startPostgres({ dataDir: path, ports, log, major: "any", signal }));
+    const postgres = await keep(
+      "PostgreSQL",
+      () => startPostgres({ dataDir: path, ports, log, major: "any", signal }),
+      postgresAnswers,
+    );
     await writeFileWhole(layout.databaseUrl, `${postgres.url}\n`, 0o600);
     log(describePostgres(postgres));
-    if (existsSync(join(path, POINTER)))
-      log(`  Its data is outside the data folder. Also back up ${readFileSync(join(path, POINTER), "utf8").trim()}`);
+    const moved = await movedHome(path);
+    if (moved !== undefined) log(`  Its data is outside the data folder, in ${moved}. myriarchd backup includes it.`);
   };
   const temporal = async (signal: AbortSignal): Promise<void> => {
     if (external.temporal) return log(`Temporal: external, ${plan.server.temporal.address}`);
     const { retentionMs } = plan.server.temporal;
-    const started = await keep("Temporal", () =>
-      startTemporal({ dataDir: path, ports, log, uiPath: BRAND.temporalUiPath, retentionMs, signal }),
+    const anyVersion = plan.state.isRestored;
+    const started = await keep(
+      "Temporal",
+      () => startTemporal({ dataDir: path, ports, log, uiPath: BRAND.temporalUiPath, retentionMs, anyVersion, signal }),
+      temporalAnswers,
     );
     embedded = { address: started.address, uiUpstream: started.uiUrl ?? "" };
     log(describeTemporal({ ...started, uiUrl: undefined }));
@@ -151,20 +168,31 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
   await writeConfig(layout.serverConfig, plan.configWith(embedded));
 }
 
-async function serve({ layout, state, external, server }: Plan, keep: Keep, signal: AbortSignal): Promise<void> {
-  const installation = await withDatabase(server, async (pool) => {
-    if (state.installation === undefined) return await install(pool, layout, new Date());
-    await checkInstallation(pool, state.installation);
-    return state.installation;
-  });
+async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: AbortSignal): Promise<void> {
+  const { layout, state, external, server } = plan;
+  const { installation, agents, warnings } = await withDatabase(server, async (pool) => ({
+    installation: await openInstallation(pool, layout, state.installation, new Date()),
+    agents: await readAgentAddresses(pool),
+    warnings: await tokenWarnings(pool, layout, new Date()),
+  }));
   const moved = (["database", "temporal"] as const).filter((service) => external[service]);
-  await saveState(layout.state, { ...state, installation, external: moved });
-  const url = server.server.publicUrl;
-  const isOwnCertificate = server.server.tls?.certFile === layout.tls;
-  const certificateExpires = isOwnCertificate ? await ensureCertificate(layout, url, new Date()) : undefined;
-  if (isOwnCertificate) keepRenewing(layout, url, log);
-  await keep("the depot", () => startDepot(layout, signal));
-  await keep("the server", () => startServer(layout, signal)).catch(adviseOnPort);
+  const installed = { ...state, installation, external: moved };
+  await saveState(layout.state, installed);
+  const { publicUrl: url, earlierUrls = [], tls } = server.server;
+  const urls = [url, ...earlierUrls];
+  const isOwnCertificate = tls?.certFile === layout.tls;
+  const certificateExpires = isOwnCertificate ? await ensureCertificate(layout, urls, new Date()) : undefined;
+  if (isOwnCertificate) keepRenewing(layout, urls, log);
+  const change = { isNewUrl: state.served?.includes(url) !== true, dropped: flags.dropUrl ?? [] };
+  for (const line of [...warnings, ...(await checkUrls(server.server, usesOf(server.server, agents), change))])
+    log(line);
+  await keep("the depot", () => startDepot(layout, signal), programAnswers);
+  const restore = { isFirst: state.isRestored === true, withoutDepot: flags.withoutDepot };
+  for (const line of await continueRestore(layout, server, restore, signal)) log(line);
+  await keep("the server", () => startServer(layout, signal), programAnswers).catch(adviseOnPort);
+  // Only now, so that a URL whose port was taken is not kept.
+  const served = [...new Set([...(state.served ?? []), url])];
+  await saveState(layout.state, { ...installed, served, isRestored: undefined });
   // The link signs in an admin, so it stays out of the journal and of the logs of routine restarts.
   const isFirst = state.installation === undefined && process.env["JOURNAL_STREAM"] === undefined;
   const link =
@@ -182,29 +210,21 @@ async function serve({ layout, state, external, server }: Plan, keep: Keep, sign
 function adviseOnPort(error: Error): never {
   if (!error.message.includes("EADDRINUSE")) throw error;
   throw new Error(
-    `${error.message}\nStop the program that uses this port. If no host is enrolled yet, you can also choose another port in --url or settings.yaml.`,
+    `${error.message}\nStop the program that uses this port. You can also choose another port in --url or settings.yaml.`,
   );
 }
 
 /** The default URL has this machine's name, which some machines cannot resolve. */
 const resolves = (url: string): Promise<boolean> =>
-  lookup(new URL(url).hostname.replaceAll(/[[\]]/g, "")).then(
+  lookup(hostOf(url)).then(
     () => true,
     () => false,
   );
 
-async function standBy({ layout }: Plan, keep: Keep, signal: AbortSignal): Promise<void> {
-  await keep("the depot", () => startDepot(layout, signal));
+async function standBy({ layout, server, state }: Plan, keep: Keep, signal: AbortSignal): Promise<void> {
+  await keep("the depot", () => startDepot(layout, signal), programAnswers);
+  if (state.isRestored === true && !state.external.includes("database")) await declareDepots(server);
   log("\nThe services are ready, without the server. Ctrl-C stops them.");
-}
-
-async function withDatabase<T>({ database }: ServerSettings, work: (pool: Pool) => Promise<T>): Promise<T> {
-  const pool = openPool(await secretOf(database.url), (error) => log(`database connection lost: ${error.message}`), 2);
-  try {
-    return await work(pool);
-  } finally {
-    await pool.end();
-  }
 }
 
 /** The entry point prints only the message, and a service's last log lines are in the cause. */

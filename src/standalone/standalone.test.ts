@@ -15,12 +15,14 @@ import {
   type Mapping,
   type Site,
 } from "../domain/config/standalone.ts";
+import { movedHome } from "../embedded/postgres-files.ts";
 import { publicTrustedRoot } from "../verify/public-root.ts";
 import { ensureCertificate } from "./certificates.ts";
 import { checkConfig, prepareFolder, readSettings } from "./configure.ts";
 import { offerContext } from "./context.ts";
 import { rotateLogs } from "./programs.ts";
 import { checkFolder, readState, saveState } from "./state.ts";
+import { checkUrls } from "./urls.ts";
 
 const SITE = { git: "https://git.example.com/collectors.git", url: "https://fleet.example.com:8443" };
 const addresses = {
@@ -49,7 +51,7 @@ const configure = (settings: Mapping, site: Site = SITE) =>
 
 describe("the configuration", () => {
   test("is for production, with upstream's releases and Sigstore's public root", async () => {
-    await prepareFolder(layout, true);
+    await prepareFolder(layout);
     const { server, warnings } = configure(await readSettings(layout.settings));
     expect(warnings).toEqual([]);
     expect(server).toMatchObject({ mode: "production", server: { listen: { host: "0.0.0.0", port: 8443 } } });
@@ -100,14 +102,59 @@ describe("the configuration", () => {
 });
 
 test("options are remembered, and a later one replaces its predecessor", async () => {
-  await saveState(layout.state, await readState(layout.state, {}));
-  expect(await readState(layout.state, {})).not.toHaveProperty("git");
-  await saveState(layout.state, await readState(layout.state, SITE));
-  expect(await readState(layout.state, { url: "https://new.example.com" })).toMatchObject({
+  await saveState(layout.state, await readState(layout, {}));
+  expect(await readState(layout, {})).not.toHaveProperty("git");
+  await saveState(layout.state, await readState(layout, SITE));
+  expect(await readState(layout, { url: "https://new.example.com" })).toMatchObject({
     git: SITE.git,
     url: "https://new.example.com",
   });
 });
+
+describe("an earlier URL", () => {
+  const url = "https://new.example.com";
+
+  test("keeps its port and its downloads, unless the operator chooses the ports", () => {
+    const site = { url: "https://localhost", served: [SITE.url, url, "https://localhost"] };
+    expect(configure({}, site).server).toMatchObject({
+      server: { listen: { host: "0.0.0.0", port: 443 }, alsoListen: [{ host: "0.0.0.0", port: 8443 }] },
+      artifacts: { agentBaseUrls: [SITE.url, url] },
+    });
+    for (const server of [{ listen: "127.0.0.1:443" }, { tls: null }]) {
+      const { listen, alsoListen } = configure({ server }, site).server.server;
+      expect([listen.host, alsoListen]).toEqual(["127.0.0.1", undefined]);
+    }
+  });
+
+  test("is found in the files of a release and beside a damaged state, until it is dropped", async () => {
+    await writeFile(layout.state, JSON.stringify({ url: `${SITE.url}/`, installation: "a" }));
+    expect((await readState(layout, { url })).served).toEqual([SITE.url]);
+    expect((await readState(layout, { url, dropUrl: [`${SITE.url}/`] })).served).toEqual([]);
+    await writeFile(layout.state, "");
+    await writeFile(layout.serverConfig, `server: {publicUrl: "${url}", earlierUrls: ["${SITE.url}"]}`);
+    await expect(readState(layout, {})).rejects.toThrow(layout.state);
+    expect((await readState(layout, { url })).served).toEqual([SITE.url, url]);
+  });
+
+  test("that hosts use must be in the certificate when the URL changes", async () => {
+    const uses = [{ url: SITE.url, kind: "earlier" as const, hosts: ["web-1"], offline: [] }];
+    const check = (isNewUrl: boolean) =>
+      checkUrls(configure({}, { url }).server.server, uses, { isNewUrl, dropped: [] });
+    await ensureCertificate(layout, [url, SITE.url], new Date());
+    expect(await check(true)).toHaveLength(1);
+    await ensureCertificate(layout, [url], new Date());
+    await expect(check(true)).rejects.toThrow("web-1");
+    expect(await check(false)).toHaveLength(2);
+  });
+});
+
+test.each(["", "/var/li", "\0\0"])(
+  "the path %j of a moved database is refused instead of getting a new cluster",
+  async (text) => {
+    await writeFile(join(layout.folder, "postgres-moved-to"), text);
+    await expect(movedHome(layout.folder)).rejects.toThrow("postgres-moved-to");
+  },
+);
 
 test("myrctl gets a context only if the user has none, and a broken file does not stop the start", async () => {
   const env = {
@@ -132,7 +179,7 @@ test("a folder with other content is refused", async () => {
 
 test("the certificate is replaced for a new name and when it ages, under the same CA", async () => {
   const after = async (days: number, url: string): Promise<X509Certificate> => {
-    await ensureCertificate(layout, url, new Date(Date.UTC(2030, 0, 1 + days)));
+    await ensureCertificate(layout, [url], new Date(Date.UTC(2030, 0, 1 + days)));
     return new X509Certificate(await readFile(layout.tls));
   };
   const first = await after(0, SITE.url);
@@ -147,12 +194,12 @@ test("the certificate is replaced for a new name and when it ages, under the sam
 });
 
 test("the API finds the CA and no key in the certificate's file, also after an upgrade", async () => {
-  await ensureCertificate(layout, SITE.url, new Date());
+  await ensureCertificate(layout, [SITE.url], new Date());
   const ca = await readFile(layout.ca, "utf8");
   const released = (await readFile(layout.tls, "utf8")).replace(ca, "");
   expect([released, released + rootCertificates[0]].map(privateCaOf)).toEqual([undefined, undefined]);
   await writeFile(layout.tls, released);
-  await ensureCertificate(layout, SITE.url, new Date());
+  await ensureCertificate(layout, [SITE.url], new Date());
   expect(privateCaOf(await readFile(layout.tls, "utf8"))).toBe(ca);
 });
 

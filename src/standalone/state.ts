@@ -1,24 +1,30 @@
 /** What a standalone installation remembers between starts, in `standalone.json`. */
 import { existsSync } from "node:fs";
-import { readdir, readFile } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { hostname } from "node:os";
-import { resolve } from "node:path";
+import { relative, resolve } from "node:path";
+import { parseDocument } from "yaml";
 import { z } from "zod";
-import type { External, Layout } from "../domain/config/standalone.ts";
+import { originOf, type External, type Layout } from "../domain/config/standalone.ts";
 import { failure } from "../domain/errors.ts";
-import { writeFileWhole } from "../embedded/files.ts";
+import { shellWord } from "../domain/shell-word.ts";
+import { readKept, readRebuildable, writeFileWhole } from "../embedded/files.ts";
 
 const schema = z.object({
   git: z.string().optional(),
   gitTokenFile: z.string().optional(),
   url: z.string(),
+  /** Every URL under which the server has run, and that no admin has dropped. */
+  served: z.array(z.string()).optional(),
+  /** Set by a restore, until a start has brought Temporal and the depots in line with the database. */
+  isRestored: z.boolean().optional(),
   /** The database's identity. Absent until the first tokens exist. */
   installation: z.string().optional(),
   /** The services that were external at the last start. */
   external: z.array(z.enum(["database", "temporal"])).default([]),
 });
 export type State = z.output<typeof schema>;
-export type Flags = { git?: string; gitTokenFile?: string; url?: string };
+export type Flags = { git?: string; gitTokenFile?: string; url?: string; dropUrl?: string[] };
 
 /** Above 1023, so that no privilege is needed. */
 const DEFAULT_PORT = 8443;
@@ -30,7 +36,9 @@ export const refused = (issues: string): Error => failure("config_invalid", { is
  * Refuses a folder with unrelated content, such as a home folder or the quickstart's, because opening a data folder
  * changes its mode.
  */
-export async function checkFolder({ folder, state }: Layout): Promise<void> {
+export async function checkFolder({ folder, state, restoring }: Layout): Promise<void> {
+  if (existsSync(restoring))
+    throw refused(`--data: the restore into ${folder} has not finished. If it was interrupted, run it again`);
   if (!existsSync(folder) || existsSync(state)) return;
   const entries = await readdir(folder, { withFileTypes: true });
   const other = entries.find((entry) => entry.isDirectory() && !["logs", "lost+found"].includes(entry.name));
@@ -38,25 +46,43 @@ export async function checkFolder({ folder, state }: Layout): Promise<void> {
     throw refused(`--data: ${folder} is no standalone installation, and contains ${other.name}/; use a new folder`);
 }
 
+/** `otherwise` is the remedy without a backup. */
+export function damaged({ folder }: Layout, file: string, otherwise: string): Error {
+  const command = `tar -xzf BACKUP -C ${shellWord(folder)} ${relative(folder, file)}`;
+  return refused(
+    `${file} is ${existsSync(file) ? "damaged" : "missing"}. Take it from a backup: ${command}\nOr ${otherwise}.`,
+  );
+}
+
 /** The saved state, with the options of this start in place of the earlier ones. */
-export async function readState(file: string, flags: Flags): Promise<State> {
-  const saved = existsSync(file) ? parseState(await readFile(file, "utf8"), file) : undefined;
+export async function readState(layout: Layout, flags: Flags): Promise<State> {
+  const saved = schema.safeParse(await readRebuildable(layout.state)).data;
+  if (saved === undefined && existsSync(layout.state) && flags.url === undefined)
+    throw damaged(
+      layout,
+      layout.state,
+      `start with --url, --git and --git-token-file again; ${layout.serverConfig} has their values`,
+    );
   const git = flags.git?.startsWith(".") === true ? resolve(flags.git) : (flags.git ?? saved?.git);
+  const served = saved?.served ?? (await lastUrls(layout, saved));
+  const dropped = new Set(flags.dropUrl?.map(originOf));
   return {
     external: [],
     ...saved,
     ...(git !== undefined && { git }),
     url: flags.url ?? saved?.url ?? `https://${hostname()}:${DEFAULT_PORT}`,
+    served: served.filter((url) => !dropped.has(url)),
     ...(flags.gitTokenFile !== undefined && { gitTokenFile: resolve(flags.gitTokenFile) }),
   };
 }
 
-function parseState(text: string, file: string): State {
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    throw refused(`${file} is damaged; restore it from a backup`);
-  }
+const generated = z.object({ server: z.object({ publicUrl: z.url(), earlierUrls: z.array(z.url()).default([]) }) });
+
+/** For a state without `served`, as up to 0.5.0. The last configuration also has a URL that the settings gave. */
+async function lastUrls(layout: Layout, saved: State | undefined): Promise<string[]> {
+  if (saved !== undefined && saved.installation === undefined) return [];
+  const server = generated.safeParse(parseDocument((await readKept(layout.serverConfig)) ?? "").toJS()).data?.server;
+  return [...(server?.earlierUrls ?? []), server?.publicUrl ?? saved?.url ?? []].flat().map(originOf);
 }
 
 export const saveState = (file: string, state: State): Promise<void> =>

@@ -22,18 +22,26 @@ export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3", "0.4", "0.5", 
 export async function migrate(pool: Pool, folder = FOLDER, release = RELEASES.length): Promise<{ applied: string[] }> {
   return transaction(pool, async (tx) => {
     await tx.query("select pg_advisory_xact_lock($1)", [LOCK]);
-    await tx.query(
-      "create table if not exists migrations (name text primary key, at timestamptz not null default now())",
-    );
     const applied = await pendingMigrations(tx, folder, release);
-    for (const name of applied) {
-      await tx.query(await readFile(folder + name, "utf8"));
-      await tx.query("insert into migrations (name) values ($1)", [name]);
-    }
+    await applyMigrations(tx, applied, folder);
     await tx.query("update migrations set release = $1 where name = any($2)", [release, applied]);
     return { applied };
   });
 }
+
+export async function applyMigrations(tx: ClientBase, names: readonly string[], folder = FOLDER): Promise<void> {
+  await tx.query(
+    "create table if not exists migrations (name text primary key, at timestamptz not null default now())",
+  );
+  for (const name of names) {
+    await tx.query(await readFile(folder + name, "utf8"));
+    await tx.query("insert into migrations (name) values ($1)", [name]);
+  }
+}
+
+/** Makes migrations wait until this session ends. */
+export const blockMigrations = (session: ClientBase): Promise<unknown> =>
+  session.query("select pg_advisory_lock_shared($1)", [LOCK]);
 
 /** The files that `migrate` would apply. It changes nothing, and fails with `schema_too_new` as `migrate` does. */
 export async function pendingMigrations(db: ClientBase, folder = FOLDER, release = RELEASES.length): Promise<string[]> {

@@ -11,6 +11,7 @@ import { promisify } from "node:util";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { programPath, startProgram } from "../../src/embedded/program.ts";
 import { openPool, type Pool } from "../../src/store/database.ts";
+import { dumpDatabase, loadDatabase } from "../../src/store/dump.ts";
 import { migrate } from "../../src/store/migrate.ts";
 import { unpackDataFolder, type Unpacked } from "./support/data-folder.ts";
 import { restoreDatabase } from "./support/database.ts";
@@ -63,6 +64,23 @@ test.each(standaloneReleases())("the standalone database of %s keeps every table
   const folder = await unpackDataFolder(release, "standalone.tar.gz");
   onTestFinished(() => folder.remove());
   await expectRowsSurvive(await restoreDatabase(release, join(folder.path, "data"), "standalone.sql.gz"), folder.path);
+});
+
+test.each(standaloneReleases())("a dump of the database of %s loads as pg_dump sees the original", async (release) => {
+  const folder = await unpackDataFolder(release, "standalone.tar.gz");
+  onTestFinished(() => folder.remove());
+  const { url, bin, stop } = await restoreDatabase(release, join(folder.path, "data"), "standalone.sql.gz");
+  onTestFinished(stop);
+  const tool = async (name: string, ...args: string[]) =>
+    (await promisify(execFile)(join(bin, name), args, { maxBuffer: 2 ** 28 })).stdout;
+  const data = async (from: string) =>
+    (await tool("pg_dump", "--data-only", from))
+      .split("\n")
+      .filter((line) => !/^\\(un)?restrict /.test(line))
+      .toSorted();
+  await tool("psql", url, "-c", "create database myriarch_copy");
+  expect(await loadDatabase(`${url}_copy`, await dumpDatabase(url, folder.path), folder.path)).toEqual([]);
+  expect(await data(`${url}_copy`)).toEqual(await data(url));
 });
 
 describe.each(recordedReleases())("data of %s", (release) => {

@@ -3,13 +3,11 @@
  */
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
-import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Agent, fetch } from "undici";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { buildDemoMirror } from "../../src/demo/host/archives.ts";
-import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { openDemoRepository } from "../../src/demo/stage/repository.ts";
 import { logTail, type Child } from "../../src/embedded/child.ts";
 import { openDataFolder } from "../../src/embedded/data-folder.ts";
@@ -22,21 +20,11 @@ import { blockOf } from "../support/page-commands.ts";
 import { hasLinuxTools, PATIENCE_MS, stepOf } from "../support/page-steps.ts";
 import { guardsOf } from "../support/processes/host-process.ts";
 import { launchBrowser, noBrowser, shot } from "../support/worlds/browser-pages.ts";
+import { FLEET, prepareSources } from "../support/worlds/standalone-fleet.ts";
 import { openStandaloneMachine, type StandaloneMachine } from "../support/worlds/standalone.ts";
 
 const PAGE = "docs/operate/standalone.md";
 const RESTART = "myriarchd standalone --data ~/myriarch-data";
-const FLEET = `
-{apiVersion: myriarch.dev/v1alpha1, kind: Blueprint, metadata: {name: base}, spec: {config: {
-  receivers: {otlp: {protocols: {http: {}}}}, exporters: {debug: {}},
-  service: {pipelines: {logs: {receivers: [otlp], exporters: [debug]}}}}}}
----
-{apiVersion: myriarch.dev/v1alpha1, kind: RolloutPolicy, metadata: {name: trial}, spec: {maxConcurrent: 5, healthWait: 1s,
-  waves: [{name: canary, upTo: 1}, {name: others, upTo: "100%", approval: required}]}}
----
-{apiVersion: myriarch.dev/v1alpha1, kind: Fleet, metadata: {name: linux}, spec: {selector: {matchLabels: {os.type: linux}},
-  blueprint: base, rolloutPolicy: trial, version: {distribution: otelcol-contrib, target: "0.161.0"}}}
-`;
 const canDump = hasLinuxTools("pg_dump") || hasLinuxTools("micromamba");
 
 let folder: string;
@@ -130,14 +118,7 @@ describe.skipIf(!canDump)("a standalone installation", () => {
     folder = await mkdtemp(join(tmpdir(), `myriarch-test-${process.pid}-`));
     await chmod(folder, 0o711);
     url = `https://127.0.0.1:${await lowPort()}`;
-    const authority = await openSigningAuthority(join(folder, "authority"));
-    await buildDemoMirror({ folder: join(folder, "mirror"), authority });
-    const repository = await openDemoRepository(join(folder, "git"));
-    await repository.commit("Start empty", async (work) => {
-      for (const name of await readdir(work)) if (name !== ".git") await rm(join(work, name), { recursive: true });
-    });
-    const places = { "https://git.example.com/collectors.git": repository.url, "https://fleet.example.com:8443": url };
-    const artifacts = { sourceBaseUrl: `file://${folder}/mirror`, trustedRootFile: authority.trustedRootFile };
+    const { places, artifacts } = await prepareSources(folder, url);
     machine = await openStandaloneMachine(join(folder, "home"), places, { artifacts });
   });
   afterAll(async () => {
@@ -242,12 +223,9 @@ describe.skipIf(!canDump)("a standalone installation", () => {
     },
   );
 
-  test("is backed up, unpacked, and moved to external PostgreSQL and Temporal, where the rollout finishes", async () => {
+  test("is moved to external PostgreSQL and Temporal, where the rollout finishes", async () => {
     await stop();
-    await machine.run(stepOf(PAGE, "Back up"));
-    await rm(machine.data, { recursive: true });
-    await machine.run(blockOf(PAGE, "tar -xpf"));
-    standalone = await machine.serve(blockOf(PAGE, "--no-server"));
+    standalone = await machine.serve(`${RESTART} --no-server`);
 
     external = await startExternal();
     const { postgres, temporal } = external;
@@ -283,7 +261,9 @@ describe.skipIf(!canDump)("a standalone installation", () => {
 
   test("runs after-restore with --no-server, and does not fall back to the embedded data", async () => {
     standalone = await machine.serve(`${RESTART} --no-server`);
-    expect(await machine.run(blockOf(PAGE, "myriarchd after-restore"))).toMatch(/missing from the backup.*: 0$/m);
+    expect(await machine.run("myriarchd after-restore --config ~/myriarch-data/server.yaml")).toMatch(
+      /missing from the backup.*: 0$/m,
+    );
     await stop();
     const settings = join(machine.data, "settings.yaml");
     await writeFile(settings, (await readFile(settings, "utf8")).replace(/^database:.*$/m, ""));

@@ -2,9 +2,8 @@
  * The README's five commands, without root, on two real collectors of different versions that share a host name. The
  * tests run in order on one installation, which starts without a Git repository.
  */
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { chmod, copyFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Agent, fetch } from "undici";
@@ -12,14 +11,13 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import type { WatchedReport } from "../../src/domain/api-schemas/watched.ts";
 import { logTail, type Child } from "../../src/embedded/child.ts";
-import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 import { openPool } from "../../src/store/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";
-import { asAccount, CLONE, stepOf, untilPrinted } from "../support/page-steps.ts";
+import { stepOf, untilPrinted } from "../support/page-steps.ts";
 import { buildCollector, type Release } from "../support/processes/go-peers.ts";
 import { skipPeers } from "../support/processes/peers.ts";
-import { openStandaloneMachine, type StandaloneMachine } from "../support/worlds/standalone.ts";
+import { openStandaloneMachine, unprivilegedAccount, type StandaloneMachine } from "../support/worlds/standalone.ts";
 
 const COMMANDS = stepOf("README.md", "Watch a collector that you already run").trim();
 const [serve = "", snippet = "", check = "", collect = "", report = ""] = COMMANDS.split("\n");
@@ -27,7 +25,6 @@ const RELEASES: Release[] = [
   { version: "0.149.0", generation: "old" },
   { version: "0.164.1", generation: "current" },
 ];
-const NOBODY = 65_534;
 const WAIT_MS = 120_000;
 /** The token is in a field that the collector redacts. The collector reports the password in plain text. */
 const SECRETS = { OTLP_TOKEN: "tok-4f9a1c77e2b05d38", OTLP_PASSWORD: "pw-b81e6d02c95f47a3" };
@@ -109,19 +106,6 @@ async function prepareCollector(release: Release): Promise<Collector> {
   return collector;
 }
 
-/** If the test runs as root, returns the account `nobody` for the commands, provided that it can run the clone. */
-async function unprivilegedAccount(): Promise<{ id: number; env: NodeJS.ProcessEnv } | undefined> {
-  const [setpriv = "", ...args] = asAccount(NOBODY);
-  const probe = [process.execPath, join(CLONE, "src/bin/myrctl.ts"), "--version"];
-  if (process.getuid?.() !== 0 || spawnSync(setpriv, [...args, ...probe], { cwd: folder }).status !== 0)
-    return undefined;
-  // That account cannot read root's cache, so it gets a copy of Temporal.
-  const temporal = join(folder, "temporal");
-  await copyFile((await ensureTemporal(console.error)).path, temporal);
-  const cache = join(folder, "home", ".cache");
-  return { id: NOBODY, env: { MYRIARCH_TEMPORAL_BIN: temporal, MYRIARCH_CACHE: cache, NODE_COMPILE_CACHE: cache } };
-}
-
 /** Every row of every table, as text. PostgreSQL prints binary values in hexadecimal. */
 async function dumpDatabase(): Promise<string> {
   const pool = openPool(read("secrets/database-url"), () => undefined, 1);
@@ -149,7 +133,12 @@ describe.skipIf(skipPeers() !== undefined)("watching by the README's commands", 
       server: { publicUrl: url },
       artifacts: { discoverEvery: "0s", sourceBaseUrl: `file://${folder}` },
     };
-    machine = await openStandaloneMachine(join(folder, "home"), { "npx ": "" }, settings, await unprivilegedAccount());
+    machine = await openStandaloneMachine(
+      join(folder, "home"),
+      { "npx ": "" },
+      settings,
+      await unprivilegedAccount(join(folder, "home")),
+    );
     server = await machine.serve(serve);
   });
   afterAll(async () => {

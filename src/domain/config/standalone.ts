@@ -1,5 +1,5 @@
-import { BRAND } from "../brand.ts";
 /** The server configuration of `myriarchd standalone`: generated values, with the operator's settings on top. */
+import { BRAND } from "../brand.ts";
 
 export type Mapping = Readonly<Record<string, unknown>>;
 type Env = Readonly<Record<string, string | undefined>>;
@@ -16,6 +16,10 @@ export const layoutOf = (folder: string) =>
     logs: `${folder}/logs`,
     depot: `${folder}/depot`,
     work: `${folder}/work`,
+    staging: `${folder}/work/staging`,
+    temporal: `${folder}/temporal`,
+    /** Exists from the first step of a restore to its last. */
+    restoring: `${folder}/restore-incomplete`,
     secrets: `${folder}/secrets`,
     key: `${folder}/secrets/key`,
     webhookSecret: `${folder}/secrets/webhook`,
@@ -32,7 +36,12 @@ export const layoutOf = (folder: string) =>
   }) as const;
 export type Layout = ReturnType<typeof layoutOf>;
 
-export type Site = { git?: string | undefined; gitTokenFile?: string | undefined; url: string };
+export type Site = {
+  git?: string | undefined;
+  gitTokenFile?: string | undefined;
+  url: string;
+  served?: readonly string[] | undefined;
+};
 export type EmbeddedTemporal = { address: string; uiUpstream: string };
 export type Addresses = { metrics: string; depotControl: string; depotRead: string; temporal?: EmbeddedTemporal };
 export type External = { database: boolean; temporal: boolean };
@@ -66,6 +75,31 @@ export function listenAddressOf(publicUrl: string): string {
   return `${hostname === "localhost" ? "127.0.0.1" : isLoopback ? hostname : all}:${port || 443}`;
 }
 
+/** One address for each URL, the first URL's first. Where a port is open on all interfaces, that covers the rest. */
+function listenAddressesOf(urls: readonly string[]): string[] {
+  const addresses = urls.map(listenAddressOf);
+  const widest = (address: string): string => {
+    const port = address.slice(address.lastIndexOf(":"));
+    const wider = [`[::]${port}`, ...(address.startsWith("[") ? [] : [`0.0.0.0${port}`])];
+    return wider.find((it) => addresses.includes(it)) ?? address;
+  };
+  return [...new Set(addresses.map(widest))];
+}
+
+export const originOf = (url: string): string => URL.parse(url)?.origin ?? url;
+
+export function publicUrlIn(config: Mapping): string | undefined {
+  const { publicUrl } = section(config, "server");
+  return typeof publicUrl === "string" ? publicUrl : undefined;
+}
+
+/** The server's addresses. An operator who sets `listen` or ends TLS elsewhere decides which ports are open. */
+function listenerOf(url: string, { served = [] }: Site, { listen: own, tls }: Mapping): Mapping {
+  const earlierUrls = served.filter((it) => it !== originOf(url));
+  const [listen, ...alsoListen] = listenAddressesOf([url, ...(own === undefined && tls !== null ? earlierUrls : [])]);
+  return { listen, ...(alsoListen.length > 0 && { alsoListen }), ...(earlierUrls.length > 0 && { earlierUrls }) };
+}
+
 export function serverConfigOf(it: {
   layout: Layout;
   site: Site;
@@ -74,7 +108,7 @@ export function serverConfigOf(it: {
   external: External;
 }): Mapping {
   const { layout, site, addresses, settings } = it;
-  const { publicUrl } = section(settings, "server");
+  const url = publicUrlIn(settings) ?? site.url;
   const { nodes } = section(settings, "depots");
   const local = {
     nodeId: DEPOT,
@@ -85,7 +119,7 @@ export function serverConfigOf(it: {
   const generated = {
     mode: "production",
     server: {
-      listen: listenAddressOf(typeof publicUrl === "string" ? publicUrl : site.url),
+      ...listenerOf(url, site, section(settings, "server")),
       publicUrl: site.url,
       tls: { certFile: layout.tls, keyFile: layout.tls },
     },
@@ -98,7 +132,7 @@ export function serverConfigOf(it: {
     },
     artifacts: {
       trustedRootFile: layout.trustedRoot,
-      stagingDir: `${layout.work}/staging`,
+      stagingDir: layout.staging,
       minCopies: 1,
       // The depot stops right after the server, and the next start resumes the copy.
       drainTimeout: "5s",
@@ -110,7 +144,7 @@ export function serverConfigOf(it: {
     ...(addresses.temporal !== undefined && {
       temporal: {
         ...addresses.temporal,
-        uiUrl: `${(typeof publicUrl === "string" ? publicUrl : site.url).replace(/\/+$/, "")}${BRAND.temporalUiPath}`,
+        uiUrl: `${url.replace(/\/+$/, "")}${BRAND.temporalUiPath}`,
       },
     }),
     telemetry: { metricsListen: addresses.metrics },

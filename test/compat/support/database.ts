@@ -13,7 +13,7 @@ export async function restoreDatabase(
   dataDir: string,
   dump = "database.sql.gz",
   afterward = "",
-): Promise<{ url: string; stop(): Promise<void> }> {
+): Promise<{ url: string; bin: string; stop: () => Promise<void> }> {
   const log = (): void => undefined;
   const folder = await openDataFolder(dataDir, log);
   const postgres = await startPostgres({ dataDir, ports: folder.ports, log, settings: { fsync: "off" } });
@@ -28,5 +28,5 @@ export async function restoreDatabase(
     await stop();
     throw error;
   }
-  return { url: postgres.url, stop };
+  return { url: postgres.url, bin: postgres.program.bin, stop };
 }
