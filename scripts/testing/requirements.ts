@@ -26,6 +26,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   containers: CONTAINERS,
   kubernetes: [...CONTAINERS, "cgroup v1"],
   compose: ["Linux", "go", "nc", "nginx", "curl", "openssl", "bash"],
+  compat: ["micromamba"],
   interop: ["go", "python3", "micromamba"],
 };
 

@@ -132,7 +132,7 @@ const answerOnce = (url: string): Promise<Error | undefined> =>
   );
 
 /** An error such as "too many clients" is an answer too. */
-export async function postgresAnswers({ url }: Postgres): Promise<boolean> {
+export async function postgresAnswers({ url }: Pick<Postgres, "url">): Promise<boolean> {
   const failure = await answerOnce(url);
   return failure === undefined || codeOf(failure) !== undefined;
 }

@@ -208,7 +208,7 @@ async function prepareNamespace(
 }
 
 /** Asks for a workflow that does not exist. Unlike a health check, that needs the history service and the file. */
-export async function temporalAnswers({ address }: Temporal): Promise<boolean> {
+export async function temporalAnswers({ address }: Pick<Temporal, "address">): Promise<boolean> {
   const connection = Connection.lazy({ ...DIRECT, address, interceptors: [] });
   const request = { namespace: NAMESPACE, execution: { workflowId: "liveness-probe" } };
   try {

@@ -23,7 +23,7 @@ const asServer = (child: Program, url: unknown): Started => ({
 });
 
 /** Any status counts: a program that lacks its database or disk does not hang, and a restart would not help. */
-export async function programAnswers({ probeUrl }: Started): Promise<boolean> {
+export async function programAnswers({ probeUrl }: Pick<Started, "probeUrl">): Promise<boolean> {
   const request = get(probeUrl, { agent: false, signal: AbortSignal.timeout(PROBE_MS) });
   await once(request, "response");
   request.on("error", () => undefined).destroy();

@@ -55,7 +55,11 @@ type Plan = {
   configWith(temporal: EmbeddedTemporal | undefined): Mapping;
 };
 /** Starts a process, and restarts it until the installation stops. */
-type Keep = <T extends Server>(name: string, start: () => Promise<T>, answers: Liveness<T>["answers"]) => Promise<T>;
+type Keep = <T extends Server>(
+  name: string,
+  start: () => Promise<T>,
+  answers: Liveness<NoInfer<T>>["answers"],
+) => Promise<T>;
 
 const log = (line: string): void => logOutput("stdout").write(`${line}\n`);
 

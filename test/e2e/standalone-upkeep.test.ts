@@ -1,14 +1,17 @@
 /** One standalone installation through damaged files, hangs, a new port and two restores. The tests run in order. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { chmod, copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { logTail, type Child } from "../../src/embedded/child.ts";
 import { deleteCluster } from "../../src/embedded/postgres-cluster.ts";
+import { postgresAnswers } from "../../src/embedded/postgres.ts";
 import { findProcesses, signalProcess } from "../../src/embedded/processes.ts";
+import { temporalAnswers } from "../../src/embedded/temporal.ts";
 import { withDatabase } from "../../src/standalone/database.ts";
+import { programAnswers } from "../../src/standalone/programs.ts";
 import { lowPort } from "../support/low-port.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { blockOf } from "../support/page-commands.ts";
@@ -42,7 +45,6 @@ const query = (text: string) =>
   withDatabase(readFileSync(at("secrets/database-url"), "utf8").trim(), async (pool) => (await pool.query(text)).rows);
 const untilRollout = (expected: object) =>
   expect.poll(() => get("describe rollout linux/1"), WAIT).toMatchObject(expected);
-const untilConnected = () => expect.poll(() => query("select from agents where connected"), WAIT).toHaveLength(6);
 const control = (command: string) =>
   expect.poll(() => run(`${command} --reason test`), WAIT).toMatchObject({ code: 0 });
 
@@ -80,15 +82,28 @@ describe.skipIf(!hasLinuxTools("tar"))("a standalone installation", { timeout: P
     server = await machine.serve(`${START} --git ${sources.repository.url} --url ${url}`);
     await machine.start(`cp ~/myriarch-data/enroll/* .
 myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-file ca.pem --hosts 3`);
-    await untilConnected();
+  });
+  afterAll(async () => {
+    for (const it of machines) await it.stop().then(() => deleteCluster(it.data));
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  test("is backed up in the middle of a rollout", async () => {
+    await expect.poll(() => query("select from agents where connected"), WAIT).toHaveLength(6);
     await sources.repository.commit("Add a fleet", (work) => writeFile(join(work, "linux.yaml"), FLEET));
     await run("gitops sync");
     await untilRollout({ state: "waiting_approval" });
     await machine.run(blockOf(PAGE, "myriarchd backup"));
   });
-  afterAll(async () => {
-    for (const it of machines) await it.stop().then(() => deleteCluster(it.data));
-    await rm(folder, { recursive: true, force: true });
+
+  test("takes no working part for one that hangs", async () => {
+    const ports = JSON.parse(readFileSync(at("ports.json"), "utf8")) as Record<string, number>;
+    const answers = await Promise.all([
+      postgresAnswers({ url: readFileSync(at("secrets/database-url"), "utf8").trim() }),
+      temporalAnswers({ address: `127.0.0.1:${ports["temporal"]}` }),
+      programAnswers({ probeUrl: `http://127.0.0.1:${ports["depot-control"]}/missing` }),
+    ]);
+    expect(answers).toEqual([true, true, true]);
   });
 
   test("restarts every part that hangs", async () => {
@@ -155,7 +170,9 @@ myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-fil
       machine = await openStandaloneMachine(home, sources.places, undefined, account);
       machines.push(machine);
       await chmod(home, 0o700);
-      execFileSync("install", ["-m644", join(folder, "home/myriarch-backup.tar.gz"), home]);
+      const backup = join(home, "myriarch-backup.tar.gz");
+      await copyFile(join(folder, "home/myriarch-backup.tar.gz"), backup);
+      await chmod(backup, 0o644);
       if (account !== undefined) execFileSync("chown", ["-R", String(account.id), join(folder, "git")]);
       await machine.run(blockOf(PAGE, "myriarchd restore"));
       expect(existsSync(at("temporal/temporal.db"))).toBe(true);

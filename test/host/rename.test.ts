@@ -2,6 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { it } from "vitest";
+import { logTail } from "../../src/embedded/child.ts";
 import { lowPort } from "../support/low-port.ts";
 import { blockOf } from "../support/page-commands.ts";
 import { PATIENCE_MS, stepOf } from "../support/page-steps.ts";
@@ -74,6 +75,7 @@ OTLP_TOKEN=backend myriarch-updater enroll --server ${earlier} --token-file toke
         { url: earlier, hosts: [] },
       ],
     });
+    expect(logTail(server, Infinity), "no part was restarted").toBe(server.said);
     await server.stop();
     await machine.serve(blockOf(PAGE, "--drop-url"));
     await expect.poll(urls, WAIT).toMatchObject({ urls: [{ url: current, ...used }] });

@@ -7,7 +7,7 @@ import { layoutOf, type Layout } from "../../domain/config/standalone.ts";
 import { openDataFolder } from "../../embedded/data-folder.ts";
 import { ignoreMissing, readKept, readRebuildable, renameDurably } from "../../embedded/files.ts";
 import { processStart } from "../../embedded/lock-file.mjs";
-import { ignoreClientVariables, startPostgres } from "../../embedded/postgres.ts";
+import { ignoreClientVariables, startPostgres, type Postgres } from "../../embedded/postgres.ts";
 import { copyDatabase } from "../../embedded/temporal-file.ts";
 import { dumpDatabase, type Dump } from "../../store/dump.ts";
 import { checkInstallation } from "../credentials.ts";
@@ -100,10 +100,12 @@ async function dump(layout: Layout, installation: string, target: string, log: L
   if (uid !== process.getuid?.())
     throw new Error(`the installation is stopped, so only its own account (uid ${uid}) can back it up`);
   const folder = await openDataFolder(layout.folder, log, "--data");
+  let postgres: Postgres | undefined;
   try {
-    const postgres = await startPostgres({ dataDir: folder.path, ports: folder.ports, log, major: "any" });
-    return await from(postgres.url).finally(() => postgres.stop());
+    postgres = await startPostgres({ dataDir: folder.path, ports: folder.ports, log, major: "any" });
+    return await from(postgres.url);
   } finally {
+    await postgres?.stop();
     folder.release();
   }
 }

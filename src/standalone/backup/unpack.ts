@@ -27,7 +27,7 @@ export async function unpack(archive: string, folder: string): Promise<Unpacked>
   const entries = extract();
   const write = async (): Promise<void> => {
     for await (const entry of entries) {
-      const { type, linkname, mode = 0 } = entry.header;
+      const { type, linkname, mode } = entry.header;
       const name = below(entry.header.name);
       const path = join(folder, name);
       await mkdir(type === "directory" ? path : dirname(path), { recursive: true, mode: 0o700 });
