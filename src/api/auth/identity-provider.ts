@@ -1,6 +1,6 @@
 /**
  * OpenID Connect client: the authorization code flow with PKCE, state and nonce. Only the provider's metadata is
- * cached; no token outlives the call that received it. Signature, issuer, audience, nonce and time are verified, with
+ * cached. Signature, issuer, audience, nonce and time are verified, with
  * one minute of clock tolerance.
  */
 import { createHmac } from "node:crypto";
@@ -11,15 +11,16 @@ import type { SignInRules } from "../../domain/users/evaluate-sign-in.ts";
 import { proxyErrorIn } from "../../net/proxy-error.ts";
 
 export type Claims = Readonly<Record<string, unknown>> & { iss: string; sub: string };
+export type SignedIn = { claims: Claims; idToken: string };
 export type IdentityProvider = {
   /** Where the browser goes to sign in. Fails with `identity_provider_unavailable`. */
   begin(secret: string): Promise<URL>;
   /**
    * Returns the user's claims for the callback `url`. Fails with `sign_in_refused` or `identity_provider_unavailable`.
    */
-  finish(secret: string, url: URL): Promise<Claims>;
-  /** The provider's sign-out URL. Undefined if the provider has none or is unreachable. */
-  signOutUrl(): Promise<URL | undefined>;
+  finish(secret: string, url: URL): Promise<SignedIn>;
+  /** The provider's sign-out URL. Undefined if the provider has none or is unreachable. Okta requires `idToken`. */
+  signOutUrl(idToken: string | undefined): Promise<URL | undefined>;
 };
 type Deps = {
   settings: Omit<OidcSettings, "clientSecret" | keyof SignInRules>;
@@ -69,20 +70,24 @@ export function createIdentityProvider(deps: Deps): IdentityProvider {
           pkceCodeVerifier: derive(secret, "verifier"),
           idTokenExpected: true,
         });
-        const said = answer.claims();
-        if (said === undefined)
+        const [said, idToken] = [answer.claims(), answer.id_token];
+        if (said === undefined || idToken === undefined)
           throw failure("sign_in_refused", { because: "the identity provider returned no user claims" });
         // Many providers return groups and email only from the userinfo endpoint.
-        if (provider.serverMetadata().userinfo_endpoint === undefined) return said;
-        return { ...said, ...(await oidc.fetchUserInfo(provider, answer.access_token, said.sub)), iss: said.iss };
+        if (provider.serverMetadata().userinfo_endpoint === undefined) return { claims: said, idToken };
+        const more = await oidc.fetchUserInfo(provider, answer.access_token, said.sub);
+        return { claims: { ...said, ...more, iss: said.iss }, idToken };
       } catch (error) {
         throw explain(error);
       }
     },
-    async signOutUrl() {
+    async signOutUrl(idToken) {
       const provider = await describe();
       if (provider.serverMetadata().end_session_endpoint === undefined) return undefined;
-      return oidc.buildEndSessionUrl(provider, { post_logout_redirect_uri: `${deps.publicUrl}/` });
+      return oidc.buildEndSessionUrl(provider, {
+        post_logout_redirect_uri: `${deps.publicUrl}/`,
+        ...(idToken !== undefined && { id_token_hint: idToken }),
+      });
     },
   };
 }

@@ -3,6 +3,7 @@
  * the same domain cannot set them.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { createConfigCipher, type ConfigCipher } from "../opamp/effective-config/encryption.ts";
 
 export const sessionCookieName = (secure: boolean): string => `${secure ? "__Host-" : ""}myriarch_session`;
 const signInCookieName = (secure: boolean, state: string): string =>
@@ -60,3 +61,7 @@ export function setSignInCookie(
 
 export const clearSignInCookie = (reply: FastifyReply, state: string, secure: boolean): FastifyReply =>
   addCookie(reply, { name: signInCookieName(secure, state), value: "", maxAgeS: 0, sameSite: "Lax", secure });
+
+/** Only the browser has the session's secret, so a copy of the database reveals no ID token. */
+export const idTokenCipher = (secret: string): ConfigCipher =>
+  createConfigCipher([Buffer.from(secret)], "myriarch ID token v1");

@@ -139,8 +139,20 @@ export async function listSessions(db: Db, now: Date): Promise<ListedSession[]> 
   return rows;
 }
 
-export async function endSession(db: Db, secret: string): Promise<void> {
-  await db.query("delete from sessions where hash in ($1, limited_hash($1))", [hashSecret(secret)]);
+export async function keepIdToken(tx: Db, secret: string, encrypted: Buffer): Promise<void> {
+  await tx.query("update sessions set id_token = $2 where hash in ($1, limited_hash($1))", [
+    hashSecret(secret),
+    encrypted,
+  ]);
+}
+
+/** Returns the session's encrypted ID token, if it has one. */
+export async function endSession(db: Db, secret: string): Promise<Buffer | undefined> {
+  const { rows } = await db.query<{ idToken: Buffer | null }>(
+    `delete from sessions where hash in ($1, limited_hash($1)) returning id_token as "idToken"`,
+    [hashSecret(secret)],
+  );
+  return rows[0]?.idToken ?? undefined;
 }
 
 /** Returns undefined if there is no such session. */

@@ -155,8 +155,12 @@ describe("a user whom the provider knows", () => {
     await signIn(browser, "ana");
     const cookie = `myriarch_session=${browser.cookies.get("myriarch_session")}`;
     const headers = { cookie, origin: TEST_URL };
+    const stored = await api.database.pool.query("select encode(id_token, 'escape') from sessions");
     const answer = await api.app.inject({ method: "DELETE", url: "/api/v1/session", headers });
     const { signOutUrl } = answer.json<{ signOutUrl: string }>();
+    const hint = new URL(signOutUrl).searchParams.get("id_token_hint");
+    expect(provider.secrets).toContain(hint);
+    expect(JSON.stringify([stored.rows, api.log])).not.toContain(hint);
     expect(new URL(signOutUrl).origin).toBe(provider.issuer);
     expect((await browser.ask(signOutUrl)).status).toBe(200);
     expect((await me(browser)).statusCode).toBe(401);

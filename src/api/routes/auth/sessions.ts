@@ -16,7 +16,7 @@ import {
   type ListedSession,
 } from "../../../store/auth/sessions.ts";
 import { principalOf } from "../../auth/auth.ts";
-import { sessionSecretOf, setSessionCookie } from "../../auth/session-cookie.ts";
+import { idTokenCipher, sessionSecretOf, setSessionCookie } from "../../auth/session-cookie.ts";
 import type { Identity } from "./sign-in.ts";
 import { rightsOf } from "../../../domain/access/rights.ts";
 
@@ -93,21 +93,24 @@ const endRoute = (app: App, deps: SessionDeps): unknown =>
     handler: async (request, reply) => {
       const by = principalOf(request);
       const secret = sessionSecretOf(request, deps.secure);
-      if (secret !== undefined)
-        await transaction(deps.pool, async (tx) => {
-          await endSession(tx, secret);
-          const entry = {
-            principal: by.name,
-            action: "session.logout",
-            object: "session",
-            outcome: "accepted",
-          } as const;
-          await appendAudit(tx, entry, deps.now());
-        });
+      const idToken =
+        secret === undefined
+          ? undefined
+          : await transaction(deps.pool, async (tx) => {
+              const encrypted = await endSession(tx, secret);
+              const entry = {
+                principal: by.name,
+                action: "session.logout",
+                object: "session",
+                outcome: "accepted",
+              } as const;
+              await appendAudit(tx, entry, deps.now());
+              return encrypted && idTokenCipher(secret).open(encrypted)?.toString();
+            });
       setSessionCookie(reply, "", 0, deps.secure);
       if (by.session?.via !== "oidc" || deps.identity === undefined) return reply.code(204).send(null);
       // The local session has already ended, so a provider error is only logged.
-      const url = await deps.identity.provider.signOutUrl().catch((error: Error) => {
+      const url = await deps.identity.provider.signOutUrl(idToken).catch((error: Error) => {
         request.log.warn({ err: error }, "failed to look up the identity provider's sign-out endpoint");
         return undefined;
       });

@@ -13,12 +13,19 @@ import { signInWays } from "../../../domain/access/session.ts";
 import { appendAudit, audit, type AuditEntry } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { beginSignIn, bindUser, SIGN_IN_MS, takeSignIn } from "../../../store/auth/users.ts";
-import { insertSession, openSession, SESSION_MS, type OpenedSession } from "../../../store/auth/sessions.ts";
+import {
+  insertSession,
+  keepIdToken,
+  openSession,
+  SESSION_MS,
+  type OpenedSession,
+} from "../../../store/auth/sessions.ts";
 import { newSecret } from "../../../store/auth/tokens.ts";
-import { CALLBACK_PATH, stateOf, type Claims, type IdentityProvider } from "../../auth/identity-provider.ts";
+import { CALLBACK_PATH, stateOf, type IdentityProvider, type SignedIn } from "../../auth/identity-provider.ts";
 import { problemOf, toFailure } from "../../http/problem.ts";
 import {
   clearSignInCookie,
+  idTokenCipher,
   sessionSecretOf,
   setSessionCookie,
   setSignInCookie,
@@ -150,14 +157,14 @@ const callbackRoute = (app: App, deps: SignInDeps): unknown =>
     handler: async (request, reply) => {
       if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
       const begun = await takeBegun(deps, request, reply, request.query.state ?? "");
-      let claims: Claims;
+      let user: SignedIn;
       try {
         const url = new URL(request.url, deps.settings.server.publicUrl);
-        claims = await deps.identity.provider.finish(begun.secret, url);
+        user = await deps.identity.provider.finish(begun.secret, url);
       } catch (error) {
         throw isFailure(error) ? await refuse(deps, request, "oidc", error) : error;
       }
-      const session = await openFor(deps, deps.identity.rules, claims, request);
+      const session = await openFor(deps, deps.identity.rules, user, request);
       return goOn(reply, deps, session, begun.returnTo);
     },
   });
@@ -183,7 +190,7 @@ async function takeBegun(
 async function openFor(
   deps: SignInDeps,
   rules: SignInRules,
-  claims: Claims,
+  { claims, idToken }: SignedIn,
   request: FastifyRequest,
 ): Promise<OpenedSession> {
   const verdict = evaluateSignIn(claims, rules);
@@ -206,6 +213,7 @@ async function openFor(
       now,
       ...browserOf(request, deps),
     });
+    await keepIdToken(tx, opened.secret, idTokenCipher(opened.secret).seal(Buffer.from(idToken)));
     const entry = { principal: name, action: "session.login", object: "oidc", outcome: "accepted" } as const;
     await appendAudit(tx, { ...entry, detail: { ...rights, issuer, subject, address: request.ip } }, now);
     return opened;
