@@ -31,6 +31,7 @@ export async function describeApi(): Promise<string> {
       listener: listener as never,
       client: new Client({ connection }),
       keys: [new Uint8Array(32)],
+      hasWorker: async () => false,
       temporalReachable: async () => false,
       close: async () => undefined,
     };

@@ -72,7 +72,7 @@ export type ApiDeps = {
   log: FastifyBaseLogger;
   version: string;
   controls: RolloutRouteDeps["controls"];
-  temporal: { reachable: () => Promise<boolean> };
+  temporal: { reachable: () => Promise<boolean>; hasWorker?: () => Promise<boolean> };
   /** Aborted when shutdown begins, so that load balancers do not send disconnected agents back here. */
   ending?: AbortSignal;
   /** Folder of the built web UI. */

@@ -54,7 +54,7 @@ Exit codes:
   0  Success
   1  The server refused the request, or a check failed
   2  Usage error
-  3  No response or a server error; it is safe to retry
+  3  No response, a server error, or no worker; it is safe to retry
 
 Run "myrctl <command> --help" for more information about a command.`;
 

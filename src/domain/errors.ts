@@ -271,7 +271,10 @@ export const ERRORS = {
     status: 503,
     handling: "retry",
     tell: "caller",
-    says: (d: { control: string }) => `no worker responded to the ${d.control} request in time; it is safe to retry`,
+    says: (d: { control: string; isRecorded?: boolean }) =>
+      d.isRecorded === true
+        ? `the ${d.control} request is recorded, but rollouts wait until Temporal and a worker are available; it is safe to retry`
+        : `no worker responded to the ${d.control} request in time, so it may take effect later or not at all; check Temporal and the workers; it is safe to retry`,
   },
   // --- version choices
   no_version_choice: {

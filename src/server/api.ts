@@ -18,7 +18,7 @@ import type { Pool } from "../store/database.ts";
 import { declareDepot } from "../store/depot/declared-depots.ts";
 import { identityOf } from "./identity.ts";
 import { keepVersionHistory } from "./keep-version-history.ts";
-import { openShared } from "./load.ts";
+import { openShared, type Shared } from "./load.ts";
 import { createPlugins } from "./plugins.ts";
 import { endsGracefully, type Ending } from "./supervise.ts";
 import { startTracing } from "./telemetry.ts";
@@ -27,6 +27,8 @@ import { followDepotTokens } from "./secrets.ts";
 import { watchRestore } from "./watch-restore.ts";
 import { logOutput } from "../files/log-output.ts";
 import { watchDisks } from "./disks.ts";
+import { keepNotifyingInOutage } from "./notify-in-outage.ts";
+import { watchStalls } from "./watch-stalls.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const POOL_SIZE = 20;
@@ -40,9 +42,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   const { pool, listener, client, keys } = shared;
   const recordWork = await startTracing(settings, "api", { pool, log, onEnd });
   await declareDepots(pool, settings, log);
-  onEnd(keepReencrypting(pool, keys, log));
-  onEnd(keepVersionHistory(pool, log));
-  onEnd(watchDisks(settings, "api", pool, log));
+  for (const stop of startBackgroundJobs(settings, shared, log)) onEnd(stop);
   const onEventError = (err: unknown): void => log.warn({ err }, "failed to read events");
   const hub = await createEventHub({ pool, listener, now, onError: onEventError });
   onEnd(() => hub.close());
@@ -58,7 +58,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   });
   onEnd(() => deliveries.stop());
   const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
-  const temporal = { reachable: shared.temporalReachable };
+  const temporal = { reachable: shared.temporalReachable, hasWorker: shared.hasWorker };
   const onError = (err: Error): void => log.warn({ err }, "failed to read metrics");
   const metrics = createMetrics({ pool, version, temporal, opamp, onError });
   const tls = await readListenerTls(settings.server.tls);
@@ -70,7 +70,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
     keys,
     log,
     version,
-    controls: createRolloutControls({ pool, client, now }),
+    controls: createRolloutControls({ pool, client, now, temporal }),
     temporal,
     ending,
     onAnswered: metrics.answered,
@@ -104,6 +104,14 @@ async function listen(
   // Fastify does not know whether a custom server uses TLS.
   return server.tls === undefined ? url : url.replace(/^http:/, "https:");
 }
+
+const startBackgroundJobs = (settings: ServerSettings, shared: Shared, log: Logger) => [
+  keepReencrypting(shared.pool, shared.keys, log),
+  keepVersionHistory(shared.pool, log),
+  watchDisks(settings, "api", shared.pool, log),
+  watchStalls({ ...shared, hasGit: settings.gitops.url !== undefined }, log),
+  keepNotifyingInOutage(settings, shared.pool, log),
+];
 
 async function declareDepots(pool: Pool, { depots }: ServerSettings, log: Logger): Promise<void> {
   for (const depot of depots.nodes) {

@@ -14,6 +14,7 @@ import { migrate } from "../store/migrate.ts";
 import { followKeys, secretOf } from "./secrets.ts";
 import { readTemporalAccess } from "./tls-files.ts";
 import { logOutput } from "../files/log-output.ts";
+import { hasWorker } from "../store/workers.ts";
 
 /** Reads and checks the configuration file. Fails with `config_invalid`, naming every issue. */
 export async function loadSettings(file: string): Promise<ServerSettings> {
@@ -29,8 +30,9 @@ export type Shared = {
   client: Client;
   /** From `secrets.keyFile`. The first key signs and encrypts; all keys can verify and decrypt. */
   keys: Keys;
-  /** Whether the Temporal server answers within a second. */
-  temporalReachable: () => Promise<boolean>;
+  /** Whether the Temporal server answers in time, by default within a second. */
+  temporalReachable: (withinMs?: number) => Promise<boolean>;
+  hasWorker: () => Promise<boolean>;
   close(): Promise<void>;
 };
 
@@ -52,9 +54,10 @@ export async function openShared(settings: ServerSettings, log: Logger, poolSize
     listener,
     client: new temporal.Client({ connection, namespace: settings.temporal.namespace }),
     keys: await followKeys(settings.secrets, log),
-    temporalReachable: () =>
+    hasWorker: () => hasWorker(pool),
+    temporalReachable: (withinMs = REACHABLE_MS) =>
       connection
-        .withDeadline(Date.now() + REACHABLE_MS, () => connection.workflowService.getSystemInfo({}))
+        .withDeadline(Date.now() + withinMs, () => connection.workflowService.getSystemInfo({}))
         .then(
           () => true,
           () => false,

@@ -4,7 +4,12 @@ import type { ApiDeps } from "../api/app.ts";
 import { createStaging } from "../activities/artifact/artifact-staging.ts";
 import { createUploadStore } from "../activities/artifact/artifact-upload.ts";
 import { createDepotClients } from "../activities/replication/depot-clients.ts";
-import { createGitSyncWaker, createPlannerWaker, createReplicationWaker } from "../api/temporal/wake-workflows.ts";
+import {
+  createGitSyncWaker,
+  createPlannerWaker,
+  createReplicationWaker,
+  needingWorker,
+} from "../api/temporal/wake-workflows.ts";
 import { createCorruptCopyReport } from "../api/downloads/report-corrupt-copy.ts";
 import { createRefresh } from "../api/temporal/refresh-rollouts.ts";
 import { distributionRoutes } from "../api/routes/artifact/distributions.ts";
@@ -36,12 +41,13 @@ export async function createPlugins(
   shared: Shared & { depotTokens?: DepotTokens },
   log: Logger,
 ): Promise<ApiDeps["plugins"]> {
-  const { pool, client, keys } = shared;
+  const { pool, client, keys, hasWorker } = shared;
   const { artifacts, depots, gitops, ownership } = settings;
   const now = (): Date => new Date();
   const tokens = shared.depotTokens ?? (await followDepotTokens(depots, log));
   const nodes = createDepotClients(tokens);
-  const git = { pool, now, poke: createGitSyncWaker(client), isConfigured: gitops.url !== undefined, ownership };
+  const poke = needingWorker(hasWorker, createGitSyncWaker(client));
+  const git = { pool, now, poke, isConfigured: gitops.url !== undefined, ownership };
   const { webhookSecret } = gitops;
   const reportWrong = createCorruptCopyReport({
     pool,
@@ -64,7 +70,7 @@ export async function createPlugins(
     guarded: [
       gitopsRoutes(git),
       gitopsPreviewRoutes(createPreview(settings, pool, now)),
-      versionChoiceRoutes({ pool, now, wake: createPlannerWaker(client) }),
+      versionChoiceRoutes({ pool, now, wake: needingWorker(hasWorker, createPlannerWaker(client)) }),
       agentConfigRoutes({ pool, keys }),
       watchedRoutes({ pool, keys }),
       diagnosticsRoutes({ pool, listener: shared.listener, now }),
@@ -75,7 +81,7 @@ export async function createPlugins(
         now,
         minCopies: artifacts.minCopies,
         keepForMs: artifacts.keepForMs,
-        wakeReplication: createReplicationWaker(client),
+        wakeReplication: needingWorker(hasWorker, createReplicationWaker(client)),
         depotClient: (address) => nodes.of(address),
       }),
       releaseRoutes({ pool, now, refresh: createRefresh(client, log) }),

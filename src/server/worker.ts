@@ -24,6 +24,7 @@ import { prepareNamespace, watchTemporal } from "./watch-temporal.ts";
 import { workflowBundle } from "./workflow-bundle.ts";
 import { workflowOptions } from "./workflow-options.ts";
 import { watchDisks } from "./disks.ts";
+import { keepNotifyingInOutage } from "./notify-in-outage.ts";
 
 const POOL_SIZE = 20;
 const RETRY_MS = 1_000;
@@ -59,6 +60,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
   const shared = await openShared(settings, log, POOL_SIZE);
   onEnd(() => shared.close());
   onEnd(watchDisks(settings, "worker", shared.pool, log));
+  onEnd(keepNotifyingInOutage(settings, shared.pool, log));
   const record = await startTracing(settings, "worker", { pool: shared.pool, log, onEnd });
   const connection = await connect(settings, log, signal);
   onEnd(() => connection.close());

@@ -35,3 +35,15 @@ export async function livingWorkers(db: Db, staging?: string): Promise<WorkerRow
     draining: since === null || until === null ? null : { since, until },
   }));
 }
+
+/**
+ * Whether a worker runs and has used Temporal recently. Workers do that at their start and in every check of Temporal
+ * (store/temporal-status), so this is also false if they hang, or if Temporal hangs or refuses them.
+ */
+export async function hasWorker(db: Db): Promise<boolean> {
+  const { rowCount } = await db.query(
+    `select from workers w, temporal_status t
+      where ${isListening("w.id")} and greatest(w.started_at, t.claimed_at) > now() - interval '90 s' limit 1`,
+  );
+  return rowCount === 1;
+}

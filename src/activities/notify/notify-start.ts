@@ -1,6 +1,6 @@
 /**
  * Starts the workflow `notify/<id>` for each new notification, on a PostgreSQL notification or at the next sweep. Every
- * worker does this, and the workflow id removes duplicates. Notifications wait while Temporal is down.
+ * worker does this, and the workflow id removes duplicates. See also `deliverDirectly`.
  */
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";

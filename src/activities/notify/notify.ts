@@ -42,6 +42,33 @@ export function createNotifyActivities(deps: NotifyDeps) {
   );
 }
 
+/**
+ * Does the workflow's job without Temporal: one attempt for each due delivery to a receiver in `usable`. A workflow
+ * later finishes the rest.
+ */
+export async function deliverDirectly(
+  deps: NotifyDeps,
+  usable: readonly string[],
+  signal?: AbortSignal,
+): Promise<void> {
+  const { pool, now } = deps;
+  const routed = new Map<bigint, string[]>();
+  for (const id of await rows.unsettledNotifications(pool)) routed.set(id, (await route(deps, id.toString())).targets);
+  const sendTo = async (target: string): Promise<void> => {
+    for (const [id, waiting] of routed) {
+      if (signal?.aborted === true) return;
+      if (!waiting.includes(target) || !(await rows.claimDelivery(pool, id, target, now()))) continue;
+      const ref = { id: id.toString(), target };
+      await deliver(deps, ref).catch(async (error: unknown) => {
+        if (!(error instanceof ApplicationFailure)) throw error;
+        if (error.nonRetryable === true) await giveUp(deps, { ...ref, because: "tries" });
+      });
+    }
+  };
+  await Promise.all(usable.map(sendTo));
+  for (const id of routed.keys()) await rows.settleNotification(pool, id, now());
+}
+
 async function route({ pool, targets, now }: NotifyDeps, id: string): Promise<{ title: string; targets: string[] }> {
   const row = await readNotification(pool, BigInt(id));
   if (row === undefined) return { title: "notification not found", targets: [] };

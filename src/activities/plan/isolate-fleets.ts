@@ -4,7 +4,7 @@ import { maskInText } from "../../domain/secrets/mask.ts";
 import { boundedText } from "../../domain/updater/step-error.ts";
 import { transaction } from "../../store/database.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
-import { clearBroken, markBroken, readBrokenFleets } from "../../store/plan/broken-fleets.ts";
+import { clearBroken, markBroken, NOTIFY_AT_FAILURES, readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { addMarks, readPlannedFleets } from "../../store/plan/plan-marks.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 
@@ -27,8 +27,6 @@ export type Isolation = {
 };
 
 const MAX_ERROR_CHARS = 500;
-/** A single failure, such as a deadlock, is retried at once and sends no notification. */
-const NOTIFY_AT_FAILURES = 2;
 
 export function createIsolation(
   { pool, now }: Pick<RolloutDeps, "pool" | "now">,

@@ -31,7 +31,7 @@ type SystemDeps = {
   pool: Pool;
   now: () => Date;
   version: string;
-  temporal: { reachable: () => Promise<boolean> };
+  temporal: { reachable: () => Promise<boolean>; hasWorker?: () => Promise<boolean> };
 };
 
 /**
@@ -67,14 +67,14 @@ export const healthRoutes =
           ),
           deps.temporal.reachable(),
         ]);
-        const [draining, failingWorkflows] = database
-          ? await Promise.all([countDraining(deps.pool), countFailing(deps.pool)])
-          : [null, null];
-        const degraded = !temporal || (failingWorkflows ?? 0) > 0;
+        const [draining, failingWorkflows, workers] = database
+          ? await Promise.all([countDraining(deps.pool), countFailing(deps.pool), showNoWorker(deps.temporal)])
+          : [null, null, {}];
+        const degraded = !temporal || "noWorker" in workers || (failingWorkflows ?? 0) > 0;
         const isReady = database && deps.ending?.aborted !== true;
         return reply
           .code(isReady ? 200 : 503)
-          .send({ ready: isReady, degraded, database, temporal, failingWorkflows, draining });
+          .send({ ready: isReady, degraded, database, temporal, failingWorkflows, draining, ...workers });
       },
     });
   };
@@ -146,6 +146,10 @@ const countFailing = (pool: Pool): Promise<number | null> =>
     () => null,
   );
 
+async function showNoWorker({ hasWorker }: SystemDeps["temporal"]): Promise<{ noWorker?: true }> {
+  return hasWorker === undefined || (await within(READY_MS, hasWorker()).catch(() => true)) ? {} : { noWorker: true };
+}
+
 const MAX_FAILING = 100;
 /** Replaces a workflow's ID and error for callers without a global role, because they can name any fleet. */
 const hidden = (at: number) => ({ workflowId: `hidden-${at + 1}`, error: "the details require a global role" });
@@ -161,6 +165,7 @@ async function showTemporal(
   ]);
   return {
     reachable,
+    ...(await showNoWorker(temporal)),
     namespace,
     uiUrl: uiUrl ?? null,
     checkedAt: checkedAt?.toISOString() ?? null,

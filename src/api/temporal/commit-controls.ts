@@ -32,7 +32,7 @@ export type CommitCall = {
   /** Throws unless the caller may control all of these. Null stands for every fleet. */
   require: (fleets: readonly (string | null)[]) => void;
 };
-type Outcome = CommitControlAnswer["fleets"][number];
+type Outcome = CommitControlAnswer["fleets"][number] & { waiting?: string | undefined };
 type Answer = Omit<CommitControlAnswer, "hiddenFleets">;
 
 /**
@@ -103,6 +103,7 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
   for (const outcome of await holdWithheld(deps, call, traced))
     if ((outcomes.get(outcome.fleet)?.action ?? "none") === "none") outcomes.set(outcome.fleet, outcome);
   const fleets = [...outcomes.values()];
+  const waiting = fleets.find((it) => it.waiting !== undefined)?.waiting;
   const missed = fleets.filter(({ action }) => action === "refused").length;
   const notes = await notesOf(deps.pool, traced, unrelated);
   const message = traced.isReading
@@ -111,7 +112,13 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
   // The user probably took the commit ID from an unrelated rollout. Report incomplete, because that one was not
   // stopped.
   const isMistaken = fleets.length === 0 && unrelated > 0;
-  return { commit: first.status.commit, complete: missed === 0 && !traced.isReading && !isMistaken, message, fleets };
+  const answer = {
+    commit: first.status.commit,
+    complete: missed === 0 && !traced.isReading && !isMistaken,
+    message,
+    fleets,
+  };
+  return waiting === undefined ? answer : { ...answer, waiting: true, message: `${waiting} ${message}` };
 }
 
 async function holdWithheld(
@@ -183,13 +190,14 @@ async function take(deps: CommitDeps, call: CommitCall, { status }: Traced, step
     return isHeld ? outcomeOf(step) : refused(step, "a rollout has just started; repeat the request");
   }
   try {
-    await deps.controls.control(rollout.fleet, rollout.n, action, { reason: call.reason }, call.principal, call.key);
+    const { reason, principal, key } = call;
+    const { waiting } = (await deps.controls.control(rollout.fleet, rollout.n, action, { reason }, principal, key))
+      .answer;
+    const outcome = { ...outcomeOf(step), ...(waiting !== undefined && { waiting }) };
     const mayBeRefused =
       action === "rollback" && deps.ownership?.teams.some((it) => it.destinations !== undefined) === true;
     const { refusal } = mayBeRefused ? await describeRollback(deps.pool, rollout, deps.ownership) : {};
-    return refusal === undefined
-      ? outcomeOf(step)
-      : { ...outcomeOf(step), message: `some hosts keep the change: ${refusal}` };
+    return refusal === undefined ? outcome : { ...outcome, message: `some hosts keep the change: ${refusal}` };
   } catch (error) {
     if (!isFailure(error)) throw error;
     return refused(step, error.message);

@@ -43,8 +43,9 @@ export type ControlInput = {
 };
 /**
  * 202 with `pending` means that the stop is committed and blocks new offers, but the workflow has not confirmed it yet.
+ * With `waiting`, the control is committed, but the hosts that it should move do not move yet.
  */
-export type ControlResult = { status: 200 | 202; answer: ControlAnswer & { pending?: true } };
+export type ControlResult = { status: 200 | 202; answer: ControlAnswer & { pending?: true; waiting?: string } };
 export type RolloutControls = {
   /**
    * Throws failures: `not_found` (404), `control_conflict` (409), `reason_required` (400), `control_unanswered` (503;
@@ -66,6 +67,8 @@ export type ControlDeps = {
   now: () => Date;
   /** How long a worker has to respond. Default: 10 s. */
   deadlineMs?: number;
+  /** Without it, a workflow that Temporal has accepted is assumed to run. */
+  temporal?: { reachable: (withinMs: number) => Promise<boolean>; hasWorker: () => Promise<boolean> };
 };
 
 const DEADLINE_MS = 10_000;
@@ -95,14 +98,37 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
       if (control === "pause" || control === "abort") return holdFirst(deps, call);
       // A repeated request keeps its place in the order of controls.
       call.sentMs = await writeRequest(deps.pool, call, receivedAt);
-      if (n === 0) return controlCatchUp(deps, call);
-      if (before?.outcome === "applied" && !before.reopened) return { status: 200, answer: answerOf(before) };
+      if (n === 0) return unlessStalled(deps, call, await controlCatchUp(deps, call));
+      if (before?.outcome === "applied" && !before.reopened)
+        return unlessStalled(deps, call, { status: 200, answer: answerOf(before) });
       const row = await readRollout(deps.pool, fleet, n);
       const isFinished = row !== undefined && isFinalState(row.state);
-      if (before !== undefined || isFinished) return startAgain(deps, call);
+      if (before !== undefined || isFinished) return unlessStalled(deps, call, await startAgain(deps, call));
       return { status: 200, answer: await ask(deps, call) };
     },
   };
+}
+
+/**
+ * Says so if a committed control cannot move hosts. Temporal accepts a start or a signal without a worker, and a
+ * repeated request does not reach Temporal at all.
+ */
+async function unlessStalled(deps: ControlDeps, call: ControlCall, result: ControlResult): Promise<ControlResult> {
+  const { temporal, deadlineMs = DEADLINE_MS } = deps;
+  const canRun = async (): Promise<boolean> =>
+    temporal === undefined || ((await temporal.hasWorker()) && temporal.reachable(deadlineMs));
+  if (result.status === 200 && (await canRun())) return result;
+  const row = await readRollout(deps.pool, call.fleet, call.n);
+  if (row === undefined || isFinalState(row.state)) return result;
+  const until = "until Temporal and a worker respond";
+  const more =
+    call.control === "rollback"
+      ? {
+          pending: true as const,
+          waiting: `The rollback is recorded and the change is no longer offered, but hosts are not rolled back ${until}.`,
+        }
+      : { waiting: `The ${call.control} request is recorded, but the rollout does not continue ${until}.` };
+  return { status: 202, answer: { ...result.answer, ...more } };
 }
 
 /** Checks the control against the stored rollout before contacting the workflow. Refusals are audited. */
@@ -150,7 +176,7 @@ const answerOf = (applied: Extract<Applied, { outcome: "applied" }>): ControlAns
  * worker.
  */
 async function rollBack(deps: ControlDeps, call: ControlCall): Promise<ControlResult> {
-  const result = await holdFirst(deps, call);
+  const result = await unlessStalled(deps, call, await holdFirst(deps, call));
   if (result.status === 200) await awaitFirstReturns(deps.pool, deps.now());
   await completeRollback(deps.pool, call, deps.now());
   return result;
@@ -201,7 +227,7 @@ async function wakeCatchUp({ client, deadlineMs = DEADLINE_MS }: ControlDeps, ca
       }),
     );
   } catch (error) {
-    throw unanswered(call, error);
+    throw unanswered(call, error, true);
   }
 }
 
@@ -271,7 +297,7 @@ async function sendUpdate<T>(
   }
 }
 
-function unanswered(call: ControlCall, error: unknown): unknown {
+function unanswered(call: ControlCall, error: unknown, isRecorded = false): unknown {
   const { control } = call;
   if (error instanceof WorkflowUpdateFailedError && error.cause instanceof ApplicationFailure) {
     const because = error.cause.message;
@@ -286,7 +312,7 @@ function unanswered(call: ControlCall, error: unknown): unknown {
     error instanceof WorkflowNotFoundError ||
     isGrpcServiceError(error) ||
     (error instanceof Error && isGrpcServiceError(error.cause));
-  return isAway ? failure("control_unanswered", { control }, error) : error;
+  return isAway ? failure("control_unanswered", { control, isRecorded }, error) : error;
 }
 
 /**
@@ -314,9 +340,9 @@ async function startAgain(deps: ControlDeps, call: ControlCall): Promise<Control
       return { status: 200, answer: answerOf(applied) };
     } catch (error) {
       // Either the previous run is still closing, or an earlier try of this request already started the new run.
-      if (!(error instanceof WorkflowExecutionAlreadyStartedError)) throw unanswered(call, error);
+      if (!(error instanceof WorkflowExecutionAlreadyStartedError)) throw unanswered(call, error, true);
       if (await isRunOf(deps.client, fleet, n, row?.run ?? 1)) return { status: 200, answer: answerOf(applied) };
-      if (Date.now() >= untilMs) throw failure("control_unanswered", { control }, error);
+      if (Date.now() >= untilMs) throw failure("control_unanswered", { control, isRecorded: true }, error);
       await new Promise((resolve) => setTimeout(resolve, START_AGAIN_MS));
     }
   }

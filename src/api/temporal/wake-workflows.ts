@@ -19,3 +19,11 @@ export const createGitSyncWaker = createWaker(WORKFLOW_IDS.gitSync);
 export const createPlannerWaker = createWaker(WORKFLOW_IDS.reconcile);
 /** Wakes replication. If this rejects, the workflow's watchdog starts replication some minutes later. */
 export const createReplicationWaker = createWaker(WORKFLOW_IDS.artifactReplication);
+
+/** Temporal accepts a signal without a worker. This rejects then, so that no response says that the work has started. */
+export const needingWorker =
+  (hasWorker: () => Promise<boolean>, wake: (cause: string) => Promise<void>) =>
+  async (cause: string): Promise<void> => {
+    await wake(cause);
+    if (!(await hasWorker())) throw new Error("no worker is available");
+  };

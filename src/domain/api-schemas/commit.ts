@@ -70,6 +70,10 @@ export const commitControlAnswer = z.object({
       "False if a fleet refused the control, the caller has no right to it, or the commit changes nothing but rollouts show its ID.",
     ),
   message: z.string(),
+  waiting: z
+    .literal(true)
+    .exactOptional()
+    .describe("Set if a rollback is recorded, but waits for Temporal or a worker."),
   fleets: z.array(controlOutcome.extend({ rolloutRef })),
   hiddenFleets,
 });

@@ -363,5 +363,11 @@ export const controlAnswer = z.object({
     .literal(true)
     .optional()
     .describe("Set if new offers are already stopped but the workflow has not yet processed the control."),
+  waiting: z
+    .string()
+    .exactOptional()
+    .describe(
+      "Set if the control is recorded, but cannot move hosts yet. Says what it waits for. Never set for pause and abort.",
+    ),
   siblings: siblingFleets,
 });

@@ -31,6 +31,11 @@ export const me = z.object({
   now: time.describe("Current server time."),
 });
 
+const noWorker = z
+  .literal(true)
+  .exactOptional()
+  .describe("Set if no worker runs, or none has been able to use Temporal for 90 seconds.");
+
 export const system = z.object({
   version: z.string(),
   mode: z.enum(["production", "development"]),
@@ -39,6 +44,7 @@ export const system = z.object({
   publicUrl: z.string(),
   temporal: z.object({
     reachable: z.boolean(),
+    noWorker,
     namespace: z.string(),
     uiUrl: z.string().nullable(),
     checkedAt: timeOrNull.describe("When a worker last checked the workflows and search attributes."),
@@ -122,10 +128,11 @@ export const ready = z.object({
   degraded: z
     .boolean()
     .describe(
-      "True if Temporal is unavailable or a workflow keeps failing. Pause and abort still take effect; other controls may not.",
+      "True if Temporal or every worker is unavailable, or a workflow keeps failing. Pause and abort still take effect; other controls may not.",
     ),
   database: z.boolean(),
   temporal: z.boolean(),
+  noWorker,
   failingWorkflows: z.int().nullable().describe("Workflows that keep failing. Null if unknown."),
   draining: z
     .int()

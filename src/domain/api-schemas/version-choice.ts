@@ -55,7 +55,9 @@ export const choiceChange = z.object({
   choice: chosen.nullable(),
   woken: z
     .boolean()
-    .describe("False if the planner could not be notified. It picks up the change when Temporal is available again."),
+    .describe(
+      "False if the planner could not be notified. It picks up the change when Temporal and a worker are available.",
+    ),
 });
 
 export const choosable = z.object({

@@ -14,6 +14,7 @@ import { WITHHELD_ADVICE, withheldText } from "../teams/violation.ts";
 import { plural } from "../plural.ts";
 import { describeSpace, FREE_SPACE } from "../disk-space.ts";
 import { RESTORE_ACTIONS, suspectedReason } from "../restore/notice.ts";
+import { STALL_RULES, type StallEnd } from "./stalls.ts";
 
 const INCIDENT_ENDS = {
   recovery: `No loss was seen in the last ${RECOVERY_MINUTES} minutes.`,
@@ -197,12 +198,23 @@ const RULES: Rules = {
     todo: "The database was changed outside the server. Run `myrctl audit verify` to find where, then compare with a backup and with the chain heads in the server's log.",
     path: "/#/audit",
   }),
+  stall_started: (it) => {
+    const { title = it.cause, todo = "" } = STALL_RULES[it.cause].start ?? {};
+    return stall(it, it.detail === null ? title : `${title}: ${it.detail}`, todo);
+  },
+  stall_ended: (it) => stall(it, STALL_RULES[it.cause].ended, "The overview lists anything else that needs attention."),
   test: ({ by, target }) => ({
     title: `Test of notification target ${target}, requested by ${by}`,
     todo: "No action is needed.",
     path: "/",
   }),
 };
+
+const stall = ({ cause, fleet, team, since }: StallEnd, title: string, todo: string): Told => ({
+  title: `${team !== null ? `Team ${team}: ` : fleet !== null ? `Fleet ${fleet}: ` : ""}${title}`,
+  todo: `The problem was first seen at ${formatTime(since)}. ${todo}`,
+  path: fleet === null ? STALL_RULES[cause].path : fleetPath(fleet),
+});
 
 function succeeded(end: NotificationData["rollout_succeeded"]): Told {
   const { fleet, n, delivery } = end;

@@ -10,6 +10,7 @@ import type { ForecastResult } from "../data-flow/gate/forecasts.ts";
 import type { WaveFlow } from "../data-flow/gate/wave-flow.ts";
 import type { GateChange } from "../risks/gate-change.ts";
 import type { EndCause } from "../data-flow/delivery/silent-fleet.ts";
+import type { StallEnd, StallStart } from "./stalls.ts";
 
 /** The controls that the rollout accepted when the notification was written. Absent up to 0.3.0. */
 type Advised = { advice?: readonly ControlName[] };
@@ -94,6 +95,8 @@ export type NotificationData = {
   /** `fleet` is null if the whole installation is paused. */
   restore_detected: { fleet: string | null; evidence: string };
   disk_low: { machine: string; path: string; freeBytes: number };
+  stall_started: StallStart;
+  stall_ended: StallEnd;
   test: { by: string; target: string };
 };
 export type NotificationKind = keyof NotificationData;
@@ -136,6 +139,8 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   audit_broken: "verification of the audit log's hash chain failed",
   restore_detected: "hosts or depots are ahead of the database",
   disk_low: "a disk of a server or depot is nearly full",
+  stall_started: "commits cannot reach hosts, for example because Git, Temporal or the workers are unavailable",
+  stall_ended: "a condition that kept commits from reaching hosts has ended",
   test: "a user requested a test; sent regardless of `events`",
 };
 

@@ -42,6 +42,8 @@ const ENDS: Readonly<Record<NotificationKind, "by_itself" | "while">> = {
   audit_broken: "while",
   restore_detected: "by_itself",
   disk_low: "by_itself",
+  stall_started: "by_itself",
+  stall_ended: "by_itself",
   test: "by_itself",
 };
 export const FORGOTTEN_KINDS = (Object.keys(ENDS) as NotificationKind[]).filter((kind) => ENDS[kind] === "by_itself");

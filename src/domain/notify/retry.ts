@@ -1,4 +1,4 @@
-/** When a delivery is retried. The limit counts tries, not time, so nothing is given up while no worker runs. */
+/** When a delivery is retried. The limit counts tries, not time, so nothing is given up while no server runs. */
 import { backoffDelayMs } from "../backoff.ts";
 
 const FIRST_MS = 10_000;

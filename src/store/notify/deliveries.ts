@@ -82,6 +82,25 @@ export async function tryBegun(db: Db, id: bigint, target: string, now: Date): P
   );
 }
 
+/** Unsettled notifications, oldest first. */
+export async function unsettledNotifications(db: Db): Promise<bigint[]> {
+  const { rows } = await db.query<{ id: bigint }>("select id from notifications where settled_at is null order by id");
+  return rows.map(({ id }) => id);
+}
+
+/**
+ * True for one caller, if the delivery is due or its last attempt never ended. Without Temporal, this keeps replicas
+ * from sending the same message.
+ */
+export async function claimDelivery(db: Db, id: bigint, target: string, now: Date): Promise<boolean> {
+  const { rowCount } = await db.query(
+    `update notification_deliveries set last_at = $3, next_at = null
+      where notification = $1 and target = $2 and state = 'waiting' and coalesce(next_at, last_at + interval '2 min') <= $3`,
+    [id, target, now],
+  );
+  return rowCount === 1;
+}
+
 /** Marks a delivery as successful, unless it is already closed. `note`: a warning, if any. */
 export async function delivered(db: Db, id: bigint, target: string, note: Error | null, now: Date): Promise<void> {
   await db.query(

@@ -43,3 +43,13 @@ export async function readBrokenFleetOf(db: Db, host: string, fleet: string | nu
   );
   return rows[0];
 }
+
+/** A single failure, such as a deadlock, is retried at once and sends no notification. */
+export const NOTIFY_AT_FAILURES = 2;
+
+export async function readNotifiedBroken(db: Db): Promise<string[]> {
+  const { rows } = await db.query<{ fleet: string }>("select fleet from broken_fleets where failures >= $1", [
+    NOTIFY_AT_FAILURES,
+  ]);
+  return rows.map(({ fleet }) => fleet);
+}

@@ -33,6 +33,7 @@ export async function createWholeApi(existing?: TestDatabase): Promise<TestApi> 
     listener,
     client,
     keys: KEYS,
+    hasWorker: async () => true,
     temporalReachable: async () => true,
     close: async () => undefined,
   };

@@ -55,10 +55,10 @@ const Outages = ({ system: { temporal, git, restore, lowDisks } }: { system: Sys
         Free some space for {lowDisks.map(({ machine, path }) => `${path} on ${machine}`).join(", ")}.
       </Banner>
     )}
-    {!temporal.reachable && (
-      <Banner title="Temporal is unreachable.">
-        Updates in progress continue, but no new wave starts. Pause and abort still stop all offers. Other controls must
-        wait.
+    {(!temporal.reachable || temporal.noWorker === true) && (
+      <Banner title={temporal.reachable ? "No worker is available." : "Temporal is unreachable."}>
+        Updates in progress continue, but no commit is applied, no wave starts and no rollback proceeds. Pause and abort
+        still stop all offers. Other controls must wait.
       </Banner>
     )}
     {temporal.reachable && temporal.failingWorkflows.length > 0 && (

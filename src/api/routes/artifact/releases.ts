@@ -88,7 +88,7 @@ async function change(
   const { changed, held } = await transaction(pool, (tx) => CHANGES[action](tx, release, entry, at));
   const told = await refresh(held, action);
   // A revocation stops offers through the database alone, but a rollout resumes only if its workflow is notified.
-  if (!told && action === "unrevoke") throw failure("control_unanswered", { control: action });
+  if (!told && action === "unrevoke") throw failure("control_unanswered", { control: action, isRecorded: true });
   return { ...release, changed, rollouts: held.map(({ fleet, n }) => `${fleet}/${n}`) };
 }
 

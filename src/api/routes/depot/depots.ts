@@ -155,7 +155,9 @@ async function drain(
     () => true,
     () => false, // the workflow's watchdog starts replication later anyway
   );
-  const when = awake ? "replication starts now" : "replication starts within minutes after Temporal is available again";
+  const when = awake
+    ? "replication starts now"
+    : "replication starts within minutes after Temporal and a worker are available";
   const note =
     action === "drain"
       ? `the depot keeps serving downloads and is removed once its artifacts are safe elsewhere; ${when}`

@@ -153,7 +153,7 @@ export async function askForSync(deps: GitopsRouteDeps, at: Date, cause: string)
     () => true,
     () => false,
   );
-  const note = isAwake ? "starts now" : "starts when Temporal is available again";
+  const note = isAwake ? "starts now" : "starts when Temporal and a worker are available";
   return { accepted: true, at: at.toISOString(), note };
 }
 

@@ -154,7 +154,7 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       description:
         "Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker " +
         "is available, pause, abort and rollback return 202 and new offers are already stopped; other controls return " +
-        "503 `control_unanswered`. It is safe to retry with the same Idempotency-Key.",
+        "503 `control_unanswered`, or 202 with `waiting`. It is safe to retry with the same Idempotency-Key.",
       params: schemas.rolloutParams.extend({ control: z.enum(schemas.CONTROL_NAMES) }),
       headers: z.object({ "idempotency-key": KEY.optional() }),
       body: schemas.controlBody,

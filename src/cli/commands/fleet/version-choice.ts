@@ -59,7 +59,7 @@ export function addVersionChoice(fleets: Command, context: Context): void {
 }
 
 const later = ({ woken }: Change): string =>
-  woken ? "" : "\nTemporal is unreachable. The change will be planned when it is back.";
+  woken ? "" : "\nThe change will be planned when Temporal and a worker are available.";
 
 function chosenText(it: Change): string {
   const by = it.choice === null ? "" : `by ${it.choice.by} at ${shortTime(it.choice.at)}: ${it.choice.reason}`;

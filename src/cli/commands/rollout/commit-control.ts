@@ -35,5 +35,5 @@ export async function sendCommitControl(
     ),
   );
   context.show(answer, () => describeCommitControl(answer, dryRun === true));
-  context.exitCode(answer.complete ? 0 : 1);
+  if (!answer.complete) context.exitCode(1);
 }

@@ -25,20 +25,30 @@ export async function sendControl(
   context.show(answer, () => describeAnswer(name, answer, control));
 }
 
-export function withKey<T>(
+/** Sets exit code 3 if the control is recorded but waits, because a script must not take that for a success. */
+export async function withKey<T extends object>(
   context: Context,
   given: string | undefined,
   send: (header: { "idempotency-key": string }) => Promise<T>,
 ): Promise<T> {
   const key = given ?? randomUUID();
-  return send({ "idempotency-key": key }).catch((error: unknown) => {
+  const answer = await send({ "idempotency-key": key }).catch((error: unknown) => {
     if (isUncertain(error))
       context.io.err(`The request may have taken effect. To retry it safely, add: --idempotency-key ${key}`);
     throw error;
   });
+  if ("waiting" in answer) {
+    context.io.err(
+      `Check Temporal and the workers. The request need not be repeated; to do so safely, add: --idempotency-key ${key}`,
+    );
+    context.exitCode(3);
+  }
+  return answer;
 }
 
 export function describeAnswer(name: string, answer: Schemas["ControlAnswer"], control?: ControlName): string {
+  if (answer.waiting !== undefined)
+    return sections(`${name} is waiting.\n  ${plain(answer.waiting)}`, describeSiblings(answer.siblings));
   // A rollout keeps its former state until the abort completes.
   const isAborting = control === "abort" && !FINAL_STATES.some((it) => it === answer.state);
   const state = isAborting ? "being aborted" : answer.state;

@@ -81,7 +81,7 @@ function effectOf(fleet: Fleet, version: string): string {
 }
 
 const resultText = ({ changed, version, woken }: ChoiceChange): string =>
-  `The desired version is ${changed ? "now" : "still"} ${version}.${woken ? "" : " Planning starts when Temporal is reachable again."}`;
+  `The desired version is ${changed ? "now" : "still"} ${version}.${woken ? "" : " Planning starts when Temporal and a worker are available."}`;
 
 function chooseAction(fleet: Fleet, { items, chosen }: Versions): Action {
   const choices = items.filter(({ revoked }) => revoked === null);

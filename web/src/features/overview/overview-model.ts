@@ -71,7 +71,9 @@ function systemNeedsOf({ temporal, workers }: System): Need[] {
   ];
   return [
     ...(temporal.reachable ? [] : need("Temporal is unreachable", "No new wave starts")),
-    ...(workers.length > 0 ? [] : need("No worker is running", "Rollouts, Git sync and replication are stalled")),
+    ...(workers.length > 0 && !(temporal.reachable && temporal.noWorker === true)
+      ? []
+      : need("No worker is available", "Rollouts, Git sync and replication are stalled")),
     ...(temporal.reachable && temporal.failingWorkflows.length > 0
       ? need("Workflows keep failing", "Commits or rollouts may be stalled")
       : []),

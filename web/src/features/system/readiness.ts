@@ -3,7 +3,7 @@ import type { Readiness } from "../../api/api-types.ts";
 
 type Summary = { state: "ok" | "warning" | "error"; label: string; text: string };
 
-export function summarizeReadiness({ database, temporal, failingWorkflows }: Readiness): Summary {
+export function summarizeReadiness({ database, temporal, noWorker, failingWorkflows }: Readiness): Summary {
   if (!database)
     return {
       state: "error",
@@ -15,6 +15,12 @@ export function summarizeReadiness({ database, temporal, failingWorkflows }: Rea
       state: "warning",
       label: "Degraded",
       text: "Temporal is unreachable. Pause and abort still take effect. Other controls wait for Temporal.",
+    };
+  if (noWorker === true)
+    return {
+      state: "warning",
+      label: "Degraded",
+      text: "No worker is running, or none can use Temporal. Pause and abort still take effect. Other controls wait.",
     };
   if ((failingWorkflows ?? 0) > 0)
     return {

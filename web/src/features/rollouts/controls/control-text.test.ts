@@ -42,6 +42,8 @@ describe("a control's dialog", () => {
   ])("describes a response with status %d and changed=%s", (status, changed, expected) =>
     expect(answerText(status, { changed, state: "paused", message: "noted" })).toMatch(expected),
   );
+  it("shows only what a waiting control waits for", () =>
+    expect(answerText(202, { changed: true, state: "rolling_back", message: "noted", waiting: "why" })).toBe("why"));
   it("quotes the reason for a shell", () => {
     const of = { fleet: "edge-us", n: 9 };
     expect(asCommand(of, "pause", " ")).toBe("myrctl rollouts pause edge-us/9");

@@ -55,7 +55,8 @@ export const fingerprint = (it: Rollout, name: ControlName): string =>
  * An accepted control's message is left out, because the state that it describes is soon outdated. With status 202,
  * offers have already stopped although the workflow has not answered.
  */
-export function answerText(status: number, { changed, message }: ControlAnswer): string {
+export function answerText(status: number, { changed, message, waiting }: ControlAnswer): string {
+  if (waiting !== undefined) return waiting;
   if (status === 202) return `${message}. New offers are stopped. The workflow follows when Temporal responds.`;
   return changed ? "accepted" : `nothing changed: ${message}`;
 }

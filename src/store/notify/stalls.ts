@@ -1,0 +1,33 @@
+/** Stores the open stalls, and notifies of their start and end in the same transaction. */
+import { followStalls, stallKey, type OpenStall, type Stall } from "../../domain/notify/stalls.ts";
+import { transaction, type Db, type Pool } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+import { noteNotification } from "./notifications.ts";
+
+export async function readStalls(db: Db): Promise<OpenStall[]> {
+  const { rows } = await db.query<OpenStall>(
+    `select key, cause, fleet, team, (extract(epoch from since) * 1000)::float8 as "sinceMs",
+        (extract(epoch from seen_at) * 1000)::float8 as "seenMs", notified as "isNotified" from stalls order by key`,
+  );
+  return rows;
+}
+
+/** `found` lists every condition that holds now. Replicas take turns. */
+export const recordStalls = (pool: Pool, found: readonly Stall[], at: Date): Promise<void> =>
+  transaction(pool, async (tx) => {
+    await tx.query("select pg_advisory_xact_lock(hashtext('myriarch stalls'))");
+    const { open, started, ended } = followStalls(await readStalls(tx), found, at.getTime());
+    await tx.query("delete from stalls");
+    await tx.query(
+      `insert into stalls (key, cause, fleet, team, since, seen_at, notified)
+       select key, cause, fleet, team, to_timestamp("sinceMs" / 1000), to_timestamp("seenMs" / 1000), "isNotified"
+         from jsonb_to_recordset($1) as x(key text, cause text, fleet text, team text, "sinceMs" float8, "seenMs" float8, "isNotified" boolean)`,
+      [jsonb(open)],
+    );
+    for (const [kind, all] of [
+      ["stall_started", started],
+      ["stall_ended", ended],
+    ] as const)
+      for (const data of all)
+        await noteNotification(tx, { key: `${kind}:${stallKey(data)}:${data.since}`, kind, at, data });
+  });
