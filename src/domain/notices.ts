@@ -16,7 +16,10 @@ export type NoticeKind = (typeof NOTICE_KINDS)[number];
 export type ReleaseSubject = { distribution: string; version: string };
 /** A served certificate. A different certificate at the same endpoint is a different subject. */
 export type CertificateSubject = { place: string; subject: string; fingerprint: string; expiresAt: string };
-export type TokenSubject = { what: "api" | "enrollment"; id: string; name: string; expiresAt: string };
+const TOKEN_KINDS = { api: "API token", enrollment: "enrollment token", git: "Git token of", temporal: "API key of" };
+export type TokenKind = keyof typeof TOKEN_KINDS;
+export const tokenText = ({ what, name }: { what: TokenKind; name: string }): string => `${TOKEN_KINDS[what]} ${name}`;
+export type TokenSubject = { what: TokenKind; id: string; name: string; expiresAt: string };
 /** What a notice of each kind is about. */
 export type NoticeSubjects = {
   release_available: ReleaseSubject;
@@ -47,7 +50,7 @@ export type Runs = ReleaseSubject & { fleet: string | null; hosts: number };
 export type CertificateFact = { place: string; subject: string; fingerprint: string; fromMs: number; toMs: number };
 /** A token with an expiry time. */
 export type TokenFact = {
-  what: "api" | "enrollment";
+  what: TokenKind;
   id: string;
   name: string;
   fromMs: number;
@@ -56,6 +59,8 @@ export type TokenFact = {
   /** An enrollment token's successor, which its agents may switch to. */
   successor: string | null;
 };
+/** What another system says about its token. `fromMs` is 0 if it names no start. */
+export type Lifetime = { fromMs: number; toMs: number } | "unlimited" | "unknown";
 export type NoticeFacts = {
   nowMs: number;
   /** The fleets' desired versions. */
@@ -127,7 +132,7 @@ const JUDGES: Judges = {
         ? "the endpoint is no longer in use"
         : isOther
           ? "the certificate was renewed"
-          : endsSoon(now, nowMs)
+          : certificateEndsSoon(now, nowMs)
             ? null
             : "the certificate does not expire soon";
     const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
@@ -142,15 +147,19 @@ const JUDGES: Judges = {
     const now = tokens.find((it) => it.what === what && it.id === id);
     const settled =
       now === undefined
-        ? "the token no longer expires"
+        ? "the token was replaced, or no longer expires"
         : now.revoked
           ? "the token was revoked"
           : now.successor === null
             ? null
             : `the token was replaced by ${now.successor}`;
     const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
-    const kind = what === "api" ? "API" : "enrollment";
-    return { text: `the ${kind} token ${name} ${verb} at ${formatTime(expiresAt)}`, settled, fleets: [], hosts: [] };
+    return {
+      text: `the ${tokenText({ what, name })} ${verb} at ${formatTime(expiresAt)}`,
+      settled,
+      fleets: [],
+      hosts: [],
+    };
   },
 };
 
@@ -170,7 +179,7 @@ export function expiringSoon(
 ): { certificates: CertificateFact[]; tokens: TokenFact[] } {
   const isOpen = ({ revoked, successor }: TokenFact): boolean => !revoked && successor === null;
   return {
-    certificates: certificates.filter((it) => endsSoon(it, nowMs)),
+    certificates: certificates.filter((it) => certificateEndsSoon(it, nowMs)),
     // a token that has already expired gets no new notice
     tokens: tokens.filter((it) => isOpen(it) && it.toMs > nowMs && endsSoon(it, nowMs)),
   };
@@ -226,3 +235,9 @@ const LAST_PART = 4;
 function endsSoon({ fromMs, toMs }: { fromMs: number; toMs: number }, nowMs: number): boolean {
   return toMs - nowMs <= Math.min(EARLIEST_MS, Math.max(0, toMs - fromMs) / LAST_PART);
 }
+
+/** A certificate that lasts this long is usually a CA's, and replacing that on every host takes more than two weeks. */
+const LONG_LIVED = { lifetimeMs: 3 * 365 * 86_400_000, earliestMs: 90 * 86_400_000 };
+
+export const certificateEndsSoon = (it: { fromMs: number; toMs: number }, nowMs: number): boolean =>
+  it.toMs - it.fromMs >= LONG_LIVED.lifetimeMs ? it.toMs - nowMs <= LONG_LIVED.earliestMs : endsSoon(it, nowMs);

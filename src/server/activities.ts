@@ -32,6 +32,7 @@ import type { Shared } from "./load.ts";
 import { pacedOpen } from "./paced-staging.ts";
 import { validationOptionsOf } from "./validation-options.ts";
 import { followDepotTokens, secretOf } from "./secrets.ts";
+import { expiringIn } from "./expiring.ts";
 
 const now = (): Date => new Date();
 
@@ -119,13 +120,11 @@ function executors(rules: SecretRules, deps: Pick<Shared, "pool" | "listener"> &
 }
 
 /** The activities that send notifications, and the periodic checks that raise notices. */
-function telling(
-  { notifications: targets, server, artifacts }: ServerSettings,
-  { sender, ...it }: Pick<Shared, "pool"> & { log: Logger; sender: Sender },
-) {
+function telling(settings: ServerSettings, { sender, ...it }: Pick<Shared, "pool"> & { log: Logger; sender: Sender }) {
+  const { notifications: targets, server, artifacts } = settings;
   const addresses = { publicUrl: server.publicUrl, agentBaseUrls: artifacts.agentBaseUrls };
   return {
     ...createNotifyActivities({ ...it, now, targets, sender }),
-    ...createNoticeActivities({ ...it, now, readCertificate, addresses }),
+    ...createNoticeActivities({ ...it, now, readCertificate, addresses, configured: expiringIn(settings, now) }),
   };
 }

@@ -3,13 +3,15 @@
  * log's hash chain. Each finding becomes one notice or notification.
  */
 import type { Logger } from "pino";
-import { expiringSoon, type CertificateFact, type TokenFact } from "../../domain/notices.ts";
+import { expiringSoon, type CertificateFact, type Lifetime, type TokenFact } from "../../domain/notices.ts";
 import { verifyAudit } from "../../store/auth/audit-read.ts";
 import { transaction, type Pool } from "../../store/database.ts";
 import { listDepots } from "../../store/depot/depots.ts";
 import {
   forgetOtherPlaces,
+  forgetOtherTokens,
   noteCertificate,
+  noteOutsideToken,
   noteWatchedHead,
   readCertificates,
   readEndingTokens,
@@ -20,6 +22,12 @@ import { noteNotification } from "../../store/notify/notifications.ts";
 import { withActivityFailures } from "../artifact/artifact-failure.ts";
 import type { SeenCertificate } from "./read-certificate.ts";
 
+/** What the server's configuration names, and can expire. */
+export type Expiring = {
+  certificates: () => Promise<{ place: string; read: () => Promise<SeenCertificate> }[]>;
+  tokens: (Pick<TokenFact, "what" | "name"> & { read: () => Promise<Lifetime> })[];
+  oldRoots: () => Promise<{ file: string; sha256: string; message: string }[]>;
+};
 export type NoticeWatchDeps = {
   pool: Pool;
   now: () => Date;
@@ -27,6 +35,7 @@ export type NoticeWatchDeps = {
   readCertificate: (url: URL) => Promise<SeenCertificate>;
   /** This server's URLs. The certificates of https URLs are checked. */
   addresses: { publicUrl: string; agentBaseUrls: readonly string[] };
+  configured?: Expiring;
 };
 export type NoticeActivities = ReturnType<typeof createNoticeActivities>;
 export type Watched = { certificates: number; unread: string[]; opened: number };
@@ -45,16 +54,16 @@ export function createNoticeActivities(deps: NoticeWatchDeps) {
 
 async function watchExpiry(deps: NoticeWatchDeps): Promise<Watched> {
   const { pool, now } = deps;
-  const places = await placesOf(deps);
-  const unread: string[] = [];
-  for (const [place, url] of places) if (!(await look(deps, place, url))) unread.push(place);
-  await forgetOtherPlaces(pool, Array.from(places.keys()));
+  const read = await recordCertificates(deps);
+  await recordTokens(deps);
+  for (const { sha256, ...data } of (await deps.configured?.oldRoots()) ?? [])
+    await noteNotification(pool, { key: `trusted_root_old:${sha256}`, kind: "trusted_root_old", at: now(), data });
   const facts = { certificates: await readCertificates(pool), tokens: await readEndingTokens(pool) };
   const soon = expiringSoon(facts, now().getTime());
   let opened = 0;
   for (const it of soon.certificates) if (await tellCertificate(deps, it)) opened += 1;
   for (const it of soon.tokens) if (await tellToken(deps, it)) opened += 1;
-  return { certificates: places.size - unread.length, unread, opened };
+  return { ...read, opened };
 }
 
 /** The addresses by display name, deduplicated because agents often download from the public URL. */
@@ -73,17 +82,48 @@ async function placesOf({ pool, addresses }: NoticeWatchDeps): Promise<Map<strin
   return places;
 }
 
-/** An unreachable address keeps its last known certificate. Outages are reported elsewhere. */
-async function look({ pool, log, now, readCertificate }: NoticeWatchDeps, place: string, url: URL): Promise<boolean> {
-  try {
-    const { subject, fingerprint, startsAt, expiresAt } = await readCertificate(url);
-    const fact = { place, subject, fingerprint, fromMs: startsAt.getTime(), toMs: expiresAt.getTime() };
-    await noteCertificate(pool, fact, now());
-    return true;
-  } catch (error) {
-    log.warn({ err: error, place }, "could not read the TLS certificate");
-    return false;
+/** An unreadable place keeps its last known certificates. Outages are reported elsewhere. */
+async function recordCertificates(deps: NoticeWatchDeps): Promise<Omit<Watched, "opened">> {
+  const { pool, log, now } = deps;
+  const sources = [
+    ...Array.from(await placesOf(deps), ([place, url]) => ({ place, read: () => deps.readCertificate(url) })),
+    ...((await deps.configured?.certificates()) ?? []),
+  ];
+  const [unread, kept, fingerprints] = [[] as string[], [] as string[], new Set<string>()];
+  for (const source of sources) {
+    const [own, ofAuthority] = [source.place, `the CA of ${source.place}`];
+    const seen = await source.read().catch((err: unknown) => {
+      log.warn({ err, place: own }, "could not read the TLS certificate");
+      unread.push(own);
+      kept.push(own, ofAuthority);
+      return undefined;
+    });
+    for (const [place, it] of [
+      [own, seen],
+      [ofAuthority, seen?.authority],
+    ] as const) {
+      // A certificate that several places share is announced for the first.
+      if (it === undefined || fingerprints.has(it.fingerprint)) continue;
+      fingerprints.add(it.fingerprint);
+      kept.push(place);
+      await noteCertificate(pool, { ...it, place, fromMs: it.startsAt.getTime(), toMs: it.expiresAt.getTime() }, now());
+    }
   }
+  await forgetOtherPlaces(pool, kept);
+  return { certificates: sources.length - unread.length, unread };
+}
+
+async function recordTokens({ pool, log, configured }: NoticeWatchDeps): Promise<void> {
+  const kept: string[] = [];
+  for (const { what, name, read } of configured?.tokens ?? []) {
+    const lifetime = await read().catch((err: unknown): Lifetime => {
+      log.warn({ err, setting: name }, "could not find out when the token expires");
+      return "unknown";
+    });
+    if (lifetime !== "unlimited") kept.push(name);
+    if (typeof lifetime === "object") await noteOutsideToken(pool, { what, name, ...lifetime });
+  }
+  await forgetOtherTokens(pool, kept);
 }
 
 function tellCertificate({ pool, now }: NoticeWatchDeps, it: CertificateFact): Promise<boolean> {

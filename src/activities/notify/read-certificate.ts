@@ -1,8 +1,12 @@
-/** Reads the certificate that a TLS server presents, without trusting it or sending any data. */
+/** Reads a certificate from a file, or from a TLS server without trusting it or sending any data. */
+import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { connect } from "node:tls";
+import { connect, type DetailedPeerCertificate, type PeerCertificate } from "node:tls";
+import { readPem } from "../../files/read.ts";
 
-export type SeenCertificate = { subject: string; fingerprint: string; startsAt: Date; expiresAt: Date };
+type Certificate = { subject: string; fingerprint: string; startsAt: Date; expiresAt: Date };
+/** `authority`: the CA in its chain that expires first. */
+export type SeenCertificate = Certificate & { authority?: Certificate | undefined };
 
 /** Rejects when there is no connection, no TLS, or no answer in time. */
 export function readCertificate(url: URL, timeoutMs = 10_000): Promise<SeenCertificate> {
@@ -14,15 +18,33 @@ export function readCertificate(url: URL, timeoutMs = 10_000): Promise<SeenCerti
     socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no response within ${timeoutMs / 1_000} s`)));
     socket.once("error", reject);
     socket.once("secureConnect", () => {
-      const { subject, fingerprint256, valid_from, valid_to, subjectaltname } = socket.getPeerCertificate();
+      const chain = new Set<DetailedPeerCertificate>();
+      // A root is its own issuer, and an incomplete chain ends without one.
+      for (let it = socket.getPeerCertificate(true); it?.raw !== undefined && !chain.has(it); it = it.issuerCertificate)
+        chain.add(it);
       socket.destroy();
-      const name = [subject?.CN].flat()[0] ?? subjectaltname ?? "no name";
-      resolve({
-        subject: name,
-        fingerprint: fingerprint256,
-        startsAt: new Date(valid_from),
-        expiresAt: new Date(valid_to),
-      });
+      const seen = chainOf(Array.from(chain, describe));
+      if (seen === undefined) reject(new Error("the server presented no certificate"));
+      else resolve(seen);
     });
   });
+}
+
+const describe = ({ subject, subjectaltname, fingerprint256, valid_from, valid_to }: PeerCertificate): Certificate => ({
+  subject: [subject?.CN].flat()[0] ?? subjectaltname ?? "no name",
+  fingerprint: fingerprint256,
+  startsAt: new Date(valid_from),
+  expiresAt: new Date(valid_to),
+});
+const byExpiry = (a: Certificate, b: Certificate): number => a.expiresAt.getTime() - b.expiresAt.getTime();
+const chainOf = ([leaf, ...issuers]: Certificate[]): SeenCertificate | undefined =>
+  leaf && { ...leaf, authority: issuers.toSorted(byExpiry)[0] };
+
+/** Of a `bundle` of trusted CAs, the last to expire counts, because bundles keep CAs that have been replaced. */
+export async function readCertificateFile(file: string, kind: "chain" | "bundle"): Promise<SeenCertificate> {
+  const blocks = (await readPem(file)).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const all = blocks.map((pem) => describe(new X509Certificate(pem).toLegacyObject()));
+  const seen = kind === "chain" ? chainOf(all) : all.toSorted(byExpiry).at(-1);
+  if (seen === undefined) throw new Error(`${file} contains no certificate`);
+  return seen;
 }

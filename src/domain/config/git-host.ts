@@ -54,6 +54,15 @@ export function resolveGitHost({ mode, gitops }: Pick<ServerFile, "mode" | "gito
   return { githubApp, commitStatus: credential && { api, name: status.name, ...credential }, problems };
 }
 
+/** The API that may be asked about the token for fetching. A mirror's token is never sent to the Git host. */
+export function tokenApiOf({ mode, gitops }: Pick<ServerFile, "mode" | "gitops">): GitHostApi | undefined {
+  const { url = "", web, credentials } = gitops;
+  if ((credentials?.tokenFile ?? credentials?.tokenEnv) === undefined || !/^https?:\/\//.test(url)) return undefined;
+  if (web?.url !== undefined && !isSameGitHost(url, web.url)) return undefined;
+  const api = apiOf({ ...gitops, url }, () => undefined);
+  return mode === "production" && api?.url.startsWith("http:") === true ? undefined : api;
+}
+
 const givenKeys = (keys: CredentialKeys): string[] =>
   (["tokenFile", "tokenEnv", "githubApp"] as const).filter((key) => keys[key] !== undefined);
 

@@ -14,7 +14,7 @@ import { checkTelemetry, checkTemporal } from "./connections.ts";
 import { validateDeclaredDepots, type DeclaredDepot } from "./depots.ts";
 import { distributionsOf, sourceUrlProblem, validateDistributions } from "./distributions.ts";
 import { validateExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
-import { resolveGitHost, type CommitStatusSettings, type GitHubApp } from "./git-host.ts";
+import { resolveGitHost, tokenApiOf, type CommitStatusSettings, type GitHostApi, type GitHubApp } from "./git-host.ts";
 import { resolveGitLinks, type GitLinks } from "./git-web.ts";
 import { validateOidc, oidcOf, type OidcSettings } from "./oidc.ts";
 import { validateNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
@@ -59,6 +59,8 @@ export type ServerSettings = {
     links?: GitLinks;
     /** Absent if commit statuses are disabled. */
     commitStatus?: CommitStatusSettings;
+    /** The API that knows when `credentials.token` expires. */
+    tokenApi?: GitHostApi;
   };
   /** Absent if no teams are configured. Any file can then affect any host. */
   ownership?: Ownership;
@@ -452,6 +454,7 @@ function gitSettings({ mode, gitops }: ServerFile): ServerSettings["gitops"] {
     validationTimeoutMs: gitops.validationTimeout,
     ...some("cloneDir", gitops.cloneDir),
     ...some("links", gitops.url === undefined ? undefined : resolveGitLinks(gitops.url, gitops.web).links),
+    ...some("tokenApi", tokenApiOf({ mode, gitops })),
     ...some("commitStatus", commitStatus),
     ...some("webhookSecret", secretOf(gitops, "webhookSecret")),
     ...some(

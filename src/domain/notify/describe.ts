@@ -15,11 +15,19 @@ import { plural } from "../plural.ts";
 import { describeSpace, FREE_SPACE } from "../disk-space.ts";
 import { RESTORE_ACTIONS, suspectedReason } from "../restore/notice.ts";
 import { STALL_RULES, type StallEnd } from "./stalls.ts";
+import { tokenText, type TokenKind } from "../notices.ts";
 
 const INCIDENT_ENDS = {
   recovery: `No loss was seen in the last ${RECOVERY_MINUTES} minutes.`,
   no_hosts: "The fleet has no hosts any more.",
   no_reports: "Its hosts no longer report their data flow, so the loss may continue.",
+};
+
+const REPLACE_TOKEN: Readonly<Record<TokenKind, string>> = {
+  api: "Create a replacement with `myrctl tokens create`, switch its users over, then revoke the old token.",
+  enrollment: "Rotate the token before then with `myrctl tokens rotate`.",
+  git: "Create a new token at the Git host, and put it into the token's file or variable. A variable needs a restart.",
+  temporal: "Replace the key and restart the server before then. Without Temporal, no rollout runs.",
 };
 
 export type Told = {
@@ -176,12 +184,14 @@ const RULES: Rules = {
     path: "/#/notices",
   }),
   token_expiring: ({ what, name, expiresAt }) => ({
-    title: `The ${what === "api" ? "API" : "enrollment"} token ${name} expires at ${formatTime(expiresAt)}`,
-    todo:
-      what === "api"
-        ? "Create a replacement with `myrctl tokens create`, switch its users over, then revoke the old token."
-        : "Rotate the token before then with `myrctl tokens rotate`.",
-    path: "/#/tokens",
+    title: `The ${tokenText({ what, name })} expires at ${formatTime(expiresAt)}`,
+    todo: REPLACE_TOKEN[what],
+    path: what === "api" || what === "enrollment" ? "/#/tokens" : "/#/notices",
+  }),
+  trusted_root_old: ({ message }) => ({
+    title: `The trusted root ${message}`,
+    todo: "An outdated root refuses the signatures of new releases. In standalone mode, upgrade Myriarch or set `artifacts.trustedRootFile`. Keep the hosts' packages current too.",
+    path: "/#/artifacts",
   }),
   restore_detected: ({ fleet, evidence }) => ({
     title: `Rollouts of ${scopeText(fleet)} are paused because ${suspectedReason(evidence)}`,

@@ -11,6 +11,7 @@ import type { WaveFlow } from "../data-flow/gate/wave-flow.ts";
 import type { GateChange } from "../risks/gate-change.ts";
 import type { EndCause } from "../data-flow/delivery/silent-fleet.ts";
 import type { StallEnd, StallStart } from "./stalls.ts";
+import type { TokenKind } from "../notices.ts";
 
 /** The controls that the rollout accepted when the notification was written. Absent up to 0.3.0. */
 type Advised = { advice?: readonly ControlName[] };
@@ -90,7 +91,8 @@ export type NotificationData = {
   release_available: Release;
   release_revoked: Release & { by: string; reason: string };
   certificate_expiring: { place: string; subject: string; expiresAt: string };
-  token_expiring: { what: "api" | "enrollment"; name: string; expiresAt: string };
+  token_expiring: { what: TokenKind; name: string; expiresAt: string };
+  trusted_root_old: { file: string; message: string };
   audit_broken: { seq: string | null; because: "changed" | "missing_before" | "head_not_found" };
   /** `fleet` is null if the whole installation is paused. */
   restore_detected: { fleet: string | null; evidence: string };
@@ -134,8 +136,9 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   copy_corrupt: "a depot found corrupt copies on its disks",
   release_available: "a newer release is available for a distribution that a fleet uses",
   release_revoked: "a user revoked a release",
-  certificate_expiring: "a certificate of this server or of a depot expires soon",
-  token_expiring: "an API or enrollment token expires soon",
+  certificate_expiring: "a certificate or CA of this server or of a depot expires soon",
+  token_expiring: "an API, enrollment or Git token, or the API key for Temporal, expires soon",
+  trusted_root_old: "a Sigstore trusted root has not been replaced for 90 days",
   audit_broken: "verification of the audit log's hash chain failed",
   restore_detected: "hosts or depots are ahead of the database",
   disk_low: "a disk of a server or depot is nearly full",

@@ -39,6 +39,7 @@ const ENDS: Readonly<Record<NotificationKind, "by_itself" | "while">> = {
   release_revoked: "while",
   certificate_expiring: "while",
   token_expiring: "while",
+  trusted_root_old: "while",
   audit_broken: "while",
   restore_detected: "by_itself",
   disk_low: "by_itself",

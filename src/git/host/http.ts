@@ -22,17 +22,19 @@ const MAX_BYTES = 1024 * 1024;
 type Call = { url: string; token: string; body?: object | undefined; now: () => Date };
 
 /** Returns the response's JSON object. Throws `GitHostError`. */
-export async function callGitHost(call: Call): Promise<object> {
+export const callGitHost = async (call: Call): Promise<object> => (await askGitHost(call)).body;
+
+export async function askGitHost(call: Call): Promise<{ body: object; header: (name: string) => string | undefined }> {
   const problem = headerProblem(call.token);
   if (problem !== undefined) throw new GitHostError({ kind: "denied", message: `the credential ${problem}` });
   const { status, headers, text } = await send(call);
+  const header = (name: string): string | undefined => [headers[name]].flat()[0];
   if (status >= 300) {
-    const header = (name: string): string | undefined => [headers[name]].flat()[0];
     const body = parseObject(text.replaceAll(call.token, "***"));
     throw new GitHostError(refusalOf({ status, header, body }, { nowMs: call.now().getTime(), parseDate: Date.parse }));
   }
   const body = parseObject(text);
-  if (body !== undefined) return body;
+  if (body !== undefined) return { body, header };
   // A sign-in page in front of the host answers 200 too.
   throw new GitHostError({ kind: "denied", message: `HTTP ${status} without a JSON object; check gitops.apiUrl` });
 }

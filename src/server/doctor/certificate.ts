@@ -6,8 +6,8 @@ import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { failed, ok, skipped, warning } from "../../domain/doctor/findings.ts";
 import { readListenerTls } from "../tls-files.ts";
 import type { Check } from "./check.ts";
+import { certificateEndsSoon } from "../../domain/notices.ts";
 
-const RENEW_MS = 14 * 86_400_000;
 const RELOAD = "A server reloads its files within seconds. If this stays, read its log and restart it.";
 const LOOPBACK: Readonly<Record<string, string>> = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 
@@ -17,7 +17,7 @@ export const certificateCheck = ({ server }: ServerSettings): Check => ({
   async run() {
     const tls = await readListenerTls(server.tls);
     if (tls === undefined) return skipped("server.tls is not set");
-    const { validToDate: until, fingerprint256 } = new X509Certificate(tls.cert);
+    const { validFromDate, validToDate: until, fingerprint256 } = new X509Certificate(tls.cert);
     const left = until.getTime() - Date.now();
     if (left <= 0) return failed(`expired at ${until.toISOString()}`, this.fix);
     const host = LOOPBACK[server.listen.host] ?? server.listen.host;
@@ -30,6 +30,7 @@ export const certificateCheck = ({ server }: ServerSettings): Check => ({
         : warning(`${other}, valid until ${served.expiresAt.toISOString()}`, RELOAD);
     }
     const detail = `valid until ${until.toISOString()}; ${served === undefined ? "no server answers" : "served"} at ${address}`;
-    return left < RENEW_MS ? warning(detail, this.fix) : ok(detail);
+    const lifetime = { fromMs: validFromDate.getTime(), toMs: until.getTime() };
+    return certificateEndsSoon(lifetime, Date.now()) ? warning(detail, this.fix) : ok(detail);
   },
 });

@@ -18,6 +18,7 @@ import { certificateCheck } from "./certificate.ts";
 import { disksCheck } from "./disks.ts";
 import { restoreCheck } from "./restore.ts";
 import { urlsCheck } from "./urls.ts";
+import { expiryCheck } from "./expiry.ts";
 
 export type DoctorOptions = {
   /** Timeout per check. */
@@ -58,6 +59,7 @@ export async function examine(settings: ServerSettings, { timeoutMs, skip, role 
     database.then(() => run(urlsCheck(settings, registered !== undefined))),
     database.then(() => run(restoreCheck(settings, registered !== undefined))),
     database.then(() => run(disksCheck(settings, role, registered !== undefined))),
+    database.then(() => run(expiryCheck(settings, registered !== undefined))),
     inTurn(namespaceCheck(settings), searchAttributesCheck(settings)),
     ...[gitCheck(settings), ...releaseChecks(settings), signInCheck(settings), ...analysisChecks(settings)].map(run),
     ...commitStatusChecks(settings).map(run),

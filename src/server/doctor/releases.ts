@@ -13,6 +13,7 @@ import { oldRootWarning } from "../../verify/root-age.ts";
 import { verifyRelease } from "../../verify/verify-release.ts";
 import { secretOf } from "../secrets.ts";
 import { messageOf, type Check } from "./check.ts";
+import { trustedRootFiles } from "../expiring.ts";
 
 type Artifacts = ServerSettings["artifacts"];
 type Mirror = Pick<ArtifactSource, "open" | "readSmall">;
@@ -23,10 +24,9 @@ const NEWEST = 3;
 
 export function releaseChecks({ artifacts }: ServerSettings): Check[] {
   const { distributions } = artifacts;
-  const roots = distributions.flatMap(({ trust }) => ("trustedRootFile" in trust ? [trust.trustedRootFile] : []));
   const names = [DEFAULT_DISTRIBUTION, ...distributions.map(({ name }) => name)];
   return [
-    ...Array.from(new Set([artifacts.trustedRootFile, ...roots]), rootCheck),
+    ...trustedRootFiles(artifacts).map(rootCheck),
     ...Array.from(new Set(names), (name) => sourceCheck(artifacts, name)),
   ];
 }

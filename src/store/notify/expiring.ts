@@ -16,9 +16,24 @@ export async function noteCertificate(db: Db, it: CertificateFact, now: Date): P
   );
 }
 
+export async function noteOutsideToken(
+  db: Db,
+  it: Pick<TokenFact, "what" | "name" | "fromMs" | "toMs">,
+): Promise<void> {
+  await db.query(
+    `insert into outside_tokens (name, what, starts_at, expires_at) values ($1, $2, $3, $4)
+     on conflict (name) do update set starts_at = excluded.starts_at, expires_at = excluded.expires_at`,
+    [it.name, it.what, new Date(it.fromMs), new Date(it.toMs)],
+  );
+}
+
+export async function forgetOtherTokens(db: Db, names: readonly string[]): Promise<void> {
+  await db.query("delete from outside_tokens where name <> all($1)", [names]);
+}
+
 const MS = (column: string): string => `(extract(epoch from ${column}) * 1000)::float8`;
 
-export async function readCertificates(db: Db): Promise<CertificateFact[]> {
+export async function readCertificates(db: Pick<Db, "query">): Promise<CertificateFact[]> {
   const { rows } = await db.query<CertificateFact>(
     `select place, subject, fingerprint, ${MS("starts_at")} as "fromMs", ${MS("expires_at")} as "toMs"
        from certificates order by place`,
@@ -27,7 +42,7 @@ export async function readCertificates(db: Db): Promise<CertificateFact[]> {
 }
 
 /** Tokens that have an expiry time, including revoked ones. */
-export async function readEndingTokens(db: Db): Promise<TokenFact[]> {
+export async function readEndingTokens(db: Pick<Db, "query">): Promise<TokenFact[]> {
   const { rows } = await db.query<TokenFact>(
     `select 'api' as what, id::text, name, ${MS("created_at")} as "fromMs", ${MS("expires_at")} as "toMs",
         revoked_at is not null as revoked, null::text as successor
@@ -36,6 +51,9 @@ export async function readEndingTokens(db: Db): Promise<TokenFact[]> {
      select 'enrollment', t.id::text, t.name, ${MS("t.created_at")}, ${MS("t.expires_at")}, t.revoked_at is not null,
         (select min(n.name) from enrollment_tokens n where n.successor_of = t.id and n.revoked_at is null)
        from enrollment_tokens t where t.expires_at is not null
+     union all
+     select what, name || ' ' || extract(epoch from expires_at)::bigint, name, ${MS("starts_at")}, ${MS("expires_at")}, false, null
+       from outside_tokens
      order by 1, 3`,
   );
   return rows;

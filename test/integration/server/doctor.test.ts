@@ -132,7 +132,7 @@ async function databaseUrlWith(change: (url: URL) => void): Promise<Sections> {
 test("every check passes on a healthy installation, and nothing changes", async () => {
   const findings = await doctor({});
   expect(troubles(findings), JSON.stringify(findings)).toEqual({});
-  expect(findings).toHaveLength(15);
+  expect(findings).toHaveLength(16);
   expect(existsSync(join(folder, "state"))).toBe(false);
   expect((await database.pool.query("select from depots")).rowCount).toBe(0);
 });
@@ -218,6 +218,7 @@ test("each wrong setting fails its own check, and no secret is shown", async () 
     listen: "skipped",
     urls: "skipped",
     restore: "skipped",
+    expiry: "skipped",
     temporal: "failed",
     "search-attributes": "skipped",
     git: "failed",

@@ -67,6 +67,7 @@ export const SAMPLES: NotificationData = {
   token_expiring: { what: "enrollment", name: "web", expiresAt: ENDS_AT },
   restore_detected: { fleet: null, evidence: "depot depot-1 is at generation 9, and the database at 7" },
   disk_low: { machine: "fleet-1", path: "/var/lib/myriarch", freeBytes: 300_000_000 },
+  trusted_root_old: { file: "/etc/root.json", message: "/etc/root.json is 91 days old" },
   audit_broken: { seq: "17", because: "changed" },
   stall_started: { cause: "sync_failed", fleet: null, team: null, since: ENDS_AT, detail: "the branch does not exist" },
   stall_ended: { cause: "fleet_broken", fleet: "edge", team: null, since: ENDS_AT },
