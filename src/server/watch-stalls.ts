@@ -1,6 +1,5 @@
 /** Finds what keeps commits from reaching hosts. It runs in the API process, so that it needs neither Temporal nor a worker. */
 import type { Logger } from "pino";
-import { showStall } from "../api/views/show-stall.ts";
 import { findStalls, type StallFacts } from "../domain/notify/find-stalls.ts";
 import type { Pool } from "../store/database.ts";
 import { readGitopsState } from "../store/gitops/gitops.ts";
@@ -10,7 +9,6 @@ import { readNotifiedBroken } from "../store/plan/broken-fleets.ts";
 import { readRestoreNotice } from "../store/restore-check/notice.ts";
 import { listRollouts, readFleets } from "../store/rollout/rollouts.ts";
 import { readTemporalStatus } from "../store/temporal-status.ts";
-import { keepQuiet } from "../store/views/stalled-hosts.ts";
 import { hasWorker } from "../store/workers.ts";
 import type { Shared } from "./load.ts";
 import { repeat } from "./repeat.ts";
@@ -43,15 +41,7 @@ export async function checkStalls({ pool, temporalReachable, hasGit }: Deps, now
     broken: await readNotifiedBroken(pool),
     blocked: (await readFleets(pool)).flatMap(({ name, held }) => (held === null ? [] : name)),
     restore: (await readRestoreNotice(pool))?.state,
-    rollouts: await readRollouts(pool, now),
+    rollouts: await listRollouts(pool, { states: STATES, kind: "change", limit: MAX_ROLLOUTS }),
   };
   await recordStalls(pool, findStalls(facts), now);
-}
-
-async function readRollouts(pool: Pool, now: Date): Promise<StallFacts["rollouts"]> {
-  const all = await listRollouts(pool, { states: STATES, kind: "change", limit: MAX_ROLLOUTS });
-  const quiet = new Set(await keepQuiet(pool, all, CHECK_MS));
-  const read: StallFacts["rollouts"] = [];
-  for (const it of all) read.push({ ...it, ...(quiet.has(it) && (await showStall(pool, it, now))) });
-  return read;
 }

@@ -21,7 +21,8 @@ async function listening(server: Server): Promise<URL> {
 test("reads a private CA's certificate and an expired one, even if the peer requires a client certificate", async () => {
   const authority = await createTestAuthority();
   const good = await authority.issue({ commonName: "depot-1", ip: ["127.0.0.1"], until: 3_600 });
-  const seen = await readCertificate(await listening(createServer(good)));
+  const seen = await readCertificate(await listening(createServer({ ...good, cert: `${good.cert}\n${authority.ca}` })));
+  expect(seen.authority?.subject).toBe("Test authority");
   expect(seen.subject).toBe("depot-1");
   expect(seen.fingerprint).toMatch(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/);
   expect(Math.abs(seen.expiresAt.getTime() - Date.now() - 3_600_000)).toBeLessThan(60_000);

@@ -16,7 +16,7 @@ import { addWaitingStop, blockFleet, stopOf, WAITING_DAYS } from "../../store/co
 import { describeRollback, readSteps, type FleetStep } from "../../store/commit/stop-steps.ts";
 import { transaction, type Pool } from "../../store/database.ts";
 import { readRollbackReach } from "../../store/rollback/rollback-reach.ts";
-import type { RolloutControls } from "./rollout-controls.ts";
+import { ROLLBACK_WAITS, type RolloutControls } from "./rollout-controls.ts";
 import { stopWithheld } from "../../store/commit/withheld-stops.ts";
 
 export type CommitDeps = { ownership?: Ownership | undefined; pool: Pool; now: () => Date; controls: RolloutControls };
@@ -183,6 +183,9 @@ async function take(deps: CommitDeps, call: CommitCall, { status }: Traced, step
   const { action, rollout } = step;
   if (call.dryRun && action === "rollback")
     return { ...outcomeOf(step), message: (await describeRollback(deps.pool, rollout, deps.ownership)).text };
+  const isRepeated = call.control === "rollback" && action === "none" && rollout?.state === "rolling_back";
+  if (isRepeated && !call.dryRun && (await deps.controls.canRun?.()) === false)
+    return { ...outcomeOf(step), waiting: ROLLBACK_WAITS };
   if (call.dryRun || action === "none" || action === "refused") return outcomeOf(step);
   if (action === "hold" || rollout === undefined) {
     const stop = await stopOf(step.impact, step.fleet, status.commit, causeOf(deps, call));

@@ -60,6 +60,8 @@ export type RolloutControls = {
     idempotencyKey: string,
     signIn?: SignIn,
   ): Promise<ControlResult>;
+  /** Whether Temporal and a worker are available. */
+  canRun?(): Promise<boolean>;
 };
 export type ControlDeps = {
   pool: Pool;
@@ -77,6 +79,7 @@ const START_AGAIN_MS = 200;
 
 export function createRolloutControls(deps: ControlDeps): RolloutControls {
   return {
+    canRun: () => canRun(deps),
     control: async (fleet, n, control, { reason, wave, isWhole, reapply }, principal, key, signIn) => {
       const receivedAt = deps.now();
       const call: ControlCall = {
@@ -114,22 +117,21 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
  * repeated request does not reach Temporal at all.
  */
 async function unlessStalled(deps: ControlDeps, call: ControlCall, result: ControlResult): Promise<ControlResult> {
-  const { temporal, deadlineMs = DEADLINE_MS } = deps;
-  const canRun = async (): Promise<boolean> =>
-    temporal === undefined || ((await temporal.hasWorker()) && temporal.reachable(deadlineMs));
-  if (result.status === 200 && (await canRun())) return result;
+  if (result.status === 200 && (await canRun(deps))) return result;
   const row = await readRollout(deps.pool, call.fleet, call.n);
   if (row === undefined || isFinalState(row.state)) return result;
-  const until = "until Temporal and a worker respond";
   const more =
     call.control === "rollback"
-      ? {
-          pending: true as const,
-          waiting: `The rollback is recorded and the change is no longer offered, but hosts are not rolled back ${until}.`,
-        }
-      : { waiting: `The ${call.control} request is recorded, but the rollout does not continue ${until}.` };
+      ? { pending: true as const, waiting: ROLLBACK_WAITS }
+      : { waiting: `The ${call.control} request is recorded, but the rollout does not continue ${UNTIL}.` };
   return { status: 202, answer: { ...result.answer, ...more } };
 }
+
+const UNTIL = "until Temporal and a worker respond";
+export const ROLLBACK_WAITS = `The rollback is recorded and the change is no longer offered, but hosts are not rolled back ${UNTIL}.`;
+
+const canRun = async ({ temporal, deadlineMs = DEADLINE_MS }: ControlDeps): Promise<boolean> =>
+  temporal === undefined || ((await temporal.hasWorker()) && temporal.reachable(deadlineMs));
 
 /** Checks the control against the stored rollout before contacting the workflow. Refusals are audited. */
 async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promise<void> {

@@ -1,7 +1,7 @@
 /** Decides which conditions are stalls. Waits that a user or a policy asked for are not. */
 import type { SyncState } from "../gitops/sync-state.ts";
 import type { RestoreNotice } from "../restore/notice.ts";
-import { blockersOf } from "../rollout/blockers.ts";
+import { blockersOf, type Blocker } from "../rollout/blockers.ts";
 import type { Holds } from "../rollout/holds.ts";
 import type { RolloutState } from "../rollout/phases.ts";
 import { maskInText } from "../secrets/mask.ts";
@@ -15,8 +15,7 @@ type Rollout = {
   reason: string;
   holds: Holds;
   executorProblem: string | null;
-  /** Set while all hosts whose turn has come are waiting. */
-  waitCode?: string | undefined;
+  artifacts: { lost: boolean } | null;
 };
 export type StallFacts = {
   outage: "temporal_unavailable" | "no_worker" | undefined;
@@ -67,23 +66,21 @@ export function findStalls({
     ),
     ...broken.map((fleet) => stall("fleet_broken", { fleet })),
     ...blocked.map((fleet) => stall("change_held", { fleet })),
-    ...(restore === "detected" || restore === "suspected" ? [stall("restore_detected")] : []),
+    ...(restore !== undefined && restore !== "checking" ? [stall("restore_detected")] : []),
     ...rollouts.flatMap(stallOfRollout),
   ];
 }
 
 /** The server's other holds are notified when they are set. */
-const UNNOTIFIED_HOLDS = new Set(["offline", "short_window", "approval_timeout"]);
-/** Waits that have no time limit, and end only when something is repaired. */
-const ENDLESS_WAITS = new Set(["token_scope", "archive_lost", "not_ready"]);
+const UNNOTIFIED_HOLDS = new Set<Blocker["kind"]>(["offline", "short_window", "approval_timeout"]);
 
-function stallOfRollout({ fleet, n, state, reason, holds, executorProblem, waitCode = "" }: Rollout): Stall[] {
+function stallOfRollout({ fleet, n, state, reason, holds, executorProblem, artifacts }: Rollout): Stall[] {
   const it = { fleet, detail: `${reason} (${fleet}/${n})` };
   if (state === "paused")
     return blockersOf({ kind: "change", holds }).some((blocker) => UNNOTIFIED_HOLDS.has(blocker.kind))
       ? [stall("rollout_held", it)]
       : [];
-  return state === "preparing" || executorProblem !== null || ENDLESS_WAITS.has(waitCode)
+  return state === "preparing" || executorProblem !== null || artifacts?.lost === true
     ? [stall("rollout_waiting", it)]
     : [];
 }

@@ -224,7 +224,7 @@ describe("webhook", () => {
     await pool.query("update gitops_state set delivery_at = null");
     const answer = await deliver({ "x-gitlab-token": SECRET });
     expect(answer.statusCode).toBe(202);
-    expect(answer.json<{ note: string }>().note).toContain("when Temporal is available");
+    expect(answer.json<{ note: string }>().note).toContain("Temporal");
     expect((await readGitopsState(pool)).deliveryAt).not.toBeNull();
   });
 

@@ -91,6 +91,7 @@ test("a rollback without Temporal is audited, stops the change, and finishes whe
   const result = await controls.control(world.fleet, 1, "rollback", { reason: "drops spans" }, "ada", "1");
   await connection.close();
   expect(result).toMatchObject({ status: 202, answer: { changed: true, state: "rolling_back", pending: true } });
+  expect(result.answer.waiting).toContain("Temporal");
   expect(await listAudit(world.pool, { action: "rollout.rollback", before: undefined, limit: 1 })).toMatchObject([
     { object: `rollout/${world.fleet}/1`, principal: "ada", outcome: "accepted" },
   ]);
