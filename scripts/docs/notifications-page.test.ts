@@ -20,7 +20,8 @@ const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
 
 test("each notification kind has a table row that lists its data fields", () => {
-  const rows = Array.from(kinds.matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm), ([, kind = "", , data = ""]) => ({
+  const [table = ""] = kinds.split("\n## ");
+  const rows = Array.from(table.matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm), ([, kind = "", , data = ""]) => ({
     kind,
     data,
   }));

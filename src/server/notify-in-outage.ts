@@ -39,7 +39,11 @@ export async function notifyInOutage(deps: Deps, signal?: AbortSignal): Promise<
       (err: unknown) => deps.log.warn({ err, target: target.name }, "this process cannot notify of the outage"),
     );
   const sender = createSender({ ...deps, secretOf });
-  await deliverDirectly({ ...deps, sender }, usable, signal).finally(() => sender.close());
+  try {
+    await deliverDirectly({ ...deps, sender }, usable, signal);
+  } finally {
+    await sender.close();
+  }
 }
 
 async function isOutage(pool: Pool): Promise<boolean> {

@@ -1,7 +1,6 @@
 /** Finds what keeps commits from reaching hosts. It runs in the API process, so that it needs neither Temporal nor a worker. */
 import type { Logger } from "pino";
 import { findStalls, type StallFacts } from "../domain/notify/find-stalls.ts";
-import type { Pool } from "../store/database.ts";
 import { readGitopsState } from "../store/gitops/gitops.ts";
 import { readAppliedWithheld } from "../store/gitops/withheld.ts";
 import { recordStalls } from "../store/notify/stalls.ts";

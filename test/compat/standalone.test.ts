@@ -100,7 +100,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     const args = [command, rollout, "--reason", "upgraded", "--idempotency-key", randomUUID()];
     const answer = await eventually("a worker answers", async () => {
       const said = await myrctl(args, it.env);
-      return !said.err.includes("control_unanswered") && said;
+      return !/control_unanswered|need not be repeated/.test(said.err) && said;
     });
     expect(answer.code, answer.err).toBe(0);
   }

@@ -130,8 +130,16 @@ async function unlessStalled(deps: ControlDeps, call: ControlCall, result: Contr
 const UNTIL = "until Temporal and a worker respond";
 export const ROLLBACK_WAITS = `The rollback is recorded and the change is no longer offered, but hosts are not rolled back ${UNTIL}.`;
 
-const canRun = async ({ temporal, deadlineMs = DEADLINE_MS }: ControlDeps): Promise<boolean> =>
-  temporal === undefined || ((await temporal.hasWorker()) && temporal.reachable(deadlineMs));
+/** Gives a worker that is just starting the same time as it has to answer an update. */
+async function canRun({ temporal, deadlineMs = DEADLINE_MS }: ControlDeps): Promise<boolean> {
+  if (temporal === undefined) return true;
+  const untilMs = Date.now() + deadlineMs;
+  while (!(await temporal.hasWorker())) {
+    if (Date.now() >= untilMs) return false;
+    await new Promise((resolve) => setTimeout(resolve, START_AGAIN_MS));
+  }
+  return temporal.reachable(Math.max(QUERY_MS, untilMs - Date.now()));
+}
 
 /** Checks the control against the stored rollout before contacting the workflow. Refusals are audited. */
 async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promise<void> {

@@ -73,15 +73,16 @@ export type Stall = StallSubject & { detail: string | null; confirmedMs?: number
 export type OpenStall = StallSubject & { key: string; sinceMs: number; seenMs: number; isNotified: boolean };
 export type StallEnd = StallSubject & { since: string };
 export type StallStart = StallEnd & Pick<Stall, "detail">;
+export type Timed = StallSubject & { key: string; sinceMs: number };
 type StallChanges = {
   open: OpenStall[];
-  started: StallStart[];
-  ended: StallEnd[];
+  started: (Timed & Pick<Stall, "detail">)[];
+  ended: Timed[];
 };
 
 /** Temporal and the workers share a key, because one outage can look like either, in turn or to different replicas. */
 export const WORKFLOWS_KEY = "workflows";
-export const stallKey = ({ cause, fleet, team }: StallSubject): string =>
+const stallKey = ({ cause, fleet, team }: StallSubject): string =>
   cause === "temporal_unavailable" || cause === "no_worker" ? WORKFLOWS_KEY : `${cause}/${team ?? fleet ?? ""}`;
 
 /** A condition that returns within this time is the same stall. */
@@ -94,7 +95,7 @@ export function followStalls(before: readonly OpenStall[], found: readonly Stall
   for (const it of before.filter(({ key }) => !present.has(key))) {
     // A replica of a newer release follows the causes that this one does not know.
     if (isRecent(it) || !Object.hasOwn(RULES, it.cause)) changes.open.push(it);
-    else if (it.isNotified) changes.ended.push(dataOf(it));
+    else if (it.isNotified) changes.ended.push(it);
   }
   for (const [key, { detail, confirmedMs = nowMs, ...subject }] of present) {
     // Time in which no server ran does not count toward a notification.
@@ -107,15 +108,8 @@ export function followStalls(before: readonly OpenStall[], found: readonly Stall
     else if (!isExplained) {
       const isDue = confirmedMs - it.sinceMs >= start.afterMs;
       changes.open.push({ ...it, isNotified: isDue });
-      if (isDue) changes.started.push({ ...dataOf(it), detail });
+      if (isDue) changes.started.push({ ...it, detail });
     }
   }
   return changes;
 }
-
-const dataOf = ({ cause, fleet, team, sinceMs }: StallSubject & { sinceMs: number }): StallEnd => ({
-  cause,
-  fleet,
-  team,
-  since: new Date(sinceMs).toISOString(),
-});

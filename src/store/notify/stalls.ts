@@ -1,5 +1,5 @@
 /** Stores the open stalls, and notifies of their start and end in the same transaction. */
-import { followStalls, stallKey, type OpenStall, type Stall } from "../../domain/notify/stalls.ts";
+import { followStalls, type OpenStall, type Stall, type StallEnd, type Timed } from "../../domain/notify/stalls.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { noteNotification } from "./notifications.ts";
@@ -24,10 +24,25 @@ export const recordStalls = (pool: Pool, found: readonly Stall[], at: Date): Pro
          from jsonb_to_recordset($1) as x(key text, cause text, fleet text, team text, "sinceMs" float8, "seenMs" float8, "isNotified" boolean)`,
       [jsonb(open)],
     );
-    for (const [kind, all] of [
-      ["stall_started", started],
-      ["stall_ended", ended],
-    ] as const)
-      for (const data of all)
-        await noteNotification(tx, { key: `${kind}:${stallKey(data)}:${data.since}`, kind, at, data });
+    for (const it of started)
+      await noteNotification(tx, {
+        key: `stall_started:${it.key}:${it.sinceMs}`,
+        kind: "stall_started",
+        at,
+        data: { ...dataOf(it), detail: it.detail },
+      });
+    for (const it of ended)
+      await noteNotification(tx, {
+        key: `stall_ended:${it.key}:${it.sinceMs}`,
+        kind: "stall_ended",
+        at,
+        data: dataOf(it),
+      });
   });
+
+const dataOf = ({ cause, fleet, team, sinceMs }: Timed): StallEnd => ({
+  cause,
+  fleet,
+  team,
+  since: new Date(sinceMs).toISOString(),
+});
