@@ -4,11 +4,12 @@ import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Expiring } from "../activities/notify/notice-watch.ts";
-import { readCertificateFile } from "../activities/notify/read-certificate.ts";
+import { parseCertificates } from "../activities/notify/read-certificate.ts";
 import type { GitHostApi } from "../domain/config/git-host.ts";
 import type { Secret } from "../domain/config/secret.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
 import type { Lifetime } from "../domain/notices.ts";
+import { readPem } from "../files/read.ts";
 import { readTokenLifetime } from "../git/host/token-lifetime.ts";
 import { oldRootWarning } from "../verify/root-age.ts";
 import { secretOf } from "./secrets.ts";
@@ -30,7 +31,7 @@ async function certificatesOf({ server, temporal, database }: ServerSettings): R
     ["the database's sslrootcert", query?.get("sslrootcert"), "bundle"],
   ] as const;
   return files.flatMap(([place, file, kind]) =>
-    file == null ? [] : { place, read: () => readCertificateFile(file, kind) },
+    file == null ? [] : { place, read: async () => parseCertificates(await readPem(file), kind) },
   );
 }
 

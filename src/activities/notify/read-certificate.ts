@@ -1,8 +1,7 @@
-/** Reads a certificate from a file, or from a TLS server without trusting it or sending any data. */
+/** Reads a certificate from PEM text, or from a TLS server without trusting it or sending any data. */
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { connect, type DetailedPeerCertificate, type PeerCertificate } from "node:tls";
-import { readPem } from "../../files/read.ts";
 
 type Certificate = { subject: string; fingerprint: string; startsAt: Date; expiresAt: Date };
 /** `authority`: the CA in its chain that expires first. */
@@ -41,10 +40,10 @@ const chainOf = ([leaf, ...issuers]: Certificate[]): SeenCertificate | undefined
   leaf && { ...leaf, authority: issuers.toSorted(byExpiry)[0] };
 
 /** Of a `bundle` of trusted CAs, the last to expire counts, because bundles keep CAs that have been replaced. */
-export async function readCertificateFile(file: string, kind: "chain" | "bundle"): Promise<SeenCertificate> {
-  const blocks = (await readPem(file)).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+export function parseCertificates(text: string, kind: "chain" | "bundle"): SeenCertificate {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const all = blocks.map((pem) => describe(new X509Certificate(pem).toLegacyObject()));
   const seen = kind === "chain" ? chainOf(all) : all.toSorted(byExpiry).at(-1);
-  if (seen === undefined) throw new Error(`${file} contains no certificate`);
+  if (seen === undefined) throw new Error("the file contains no certificate");
   return seen;
 }
