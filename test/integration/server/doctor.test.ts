@@ -132,7 +132,7 @@ async function databaseUrlWith(change: (url: URL) => void): Promise<Sections> {
 test("every check passes on a healthy installation, and nothing changes", async () => {
   const findings = await doctor({});
   expect(troubles(findings), JSON.stringify(findings)).toEqual({});
-  expect(findings).toHaveLength(16);
+  expect(findings).toHaveLength(17);
   expect(existsSync(join(folder, "state"))).toBe(false);
   expect((await database.pool.query("select from depots")).rowCount).toBe(0);
 });
