@@ -5,19 +5,18 @@
  */
 import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { failure } from "../domain/errors.ts";
-import { RESTORE_PRINCIPAL } from "../domain/rollout/blockers.ts";
-import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
+import { holdsOf, RESTORE_PRINCIPAL, type Holds, type Pause } from "../domain/rollout/holds.ts";
 import { changeAttempts } from "./attempts/write-attempts.ts";
 import { appendAudit } from "./auth/audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
 import { changeRollout } from "./rollout/rollout-state.ts";
-import { ANNOUNCED_REASON, suspectedReason, isAnnounced } from "../domain/restore/notice.ts";
+import { ANNOUNCED_REASON, suspectedReason, isAnnounced, type RestoreHold } from "../domain/restore/notice.ts";
 import { forgetConfigsSent } from "./agent/agent-config.ts";
 import { lockSending } from "./freeze/freezes.ts";
 import { fleetPauseScope } from "../domain/restore/signs.ts";
 import { readFindings, SUSPECT_FLEETS } from "./restore-check/findings.ts";
-import { dropCheck } from "./restore-check/outage.ts";
+import { dropCheck, PAUSED_BY_RESTORE } from "./restore-check/outage.ts";
 import { noteNotification } from "./notify/notifications.ts";
 import { applyEvent } from "./rollout/write-lifecycle.ts";
 
@@ -25,7 +24,8 @@ const AUDITED = { principal: "system", object: "installation", outcome: "accepte
 type Name = { fleet: string; n: number };
 const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
 /** `evidence` is null for a restore that an operator has announced. */
-const holdOf = (evidence: string | null, now: Date): HoldEntry => ({
+const holdOf = (evidence: string | null, now: Date): Pause => ({
+  kind: "restore",
   at: now.toISOString(),
   by: RESTORE_PRINCIPAL,
   reason: evidence === null ? ANNOUNCED_REASON : suspectedReason(evidence),
@@ -33,20 +33,20 @@ const holdOf = (evidence: string | null, now: Date): HoldEntry => ({
 });
 
 /** The evidence names a host, which the users of other fleets may not see. */
-const forEveryFleet = (hold: HoldEntry): HoldEntry =>
+const forEveryFleet = (hold: Pause): Pause =>
   isAnnounced(hold) ? hold : { ...hold, reason: suspectedReason("hosts or depots are ahead of it") };
 
 /** The initial holds of a new rollout: a pause during a restore, otherwise none. */
 export async function readRestoreHolds(db: Db): Promise<Holds> {
-  const { rows } = await db.query<{ hold: HoldEntry | null }>("select restore_hold as hold from installation");
+  const { rows } = await db.query<{ hold: RestoreHold | null }>("select restore_hold as hold from installation");
   const hold = rows[0]?.hold ?? null;
-  return hold === null ? {} : { operator: forEveryFleet(hold) };
+  return hold === null ? {} : holdsOf(forEveryFleet({ ...hold, kind: "restore" }));
 }
 
 /** The initial holds of new rollouts, for each fleet in which a host reports a newer state than the database has. */
 export async function readSuspectHolds(db: Db, now: Date): Promise<Map<string, Holds>> {
   const { rows } = await db.query<{ fleet: string; detail: string }>(SUSPECT_FLEETS);
-  return new Map(rows.map(({ fleet, detail }) => [fleet, { operator: holdOf(detail, now) }]));
+  return new Map(rows.map(({ fleet, detail }) => [fleet, holdsOf(holdOf(detail, now))]));
 }
 
 /** The holds that a fleet's first catch-up begins with. */
@@ -107,7 +107,7 @@ async function reportDetected(tx: Db, data: { fleet: string | null; evidence: st
   );
 }
 
-async function pauseEverything(tx: Db, hold: HoldEntry, now: Date): Promise<string[]> {
+async function pauseEverything(tx: Db, hold: Pause, now: Date): Promise<string[]> {
   await dropCheck(tx);
   await lockSending(tx);
   // Lock the fleets, so that a running plan finishes first and the next one sees the hold.
@@ -147,7 +147,7 @@ const inFleet = (alias: string): string => `($1::text is null or ${alias}.fleet 
 async function pause(
   tx: Db,
   { fleet, withCatchUp }: { fleet: string | null; withCatchUp: boolean },
-  hold: HoldEntry,
+  hold: Pause,
   now: Date,
 ): Promise<string[]> {
   const { rows } = await tx.query<Name & { isOpen: boolean }>(
@@ -155,7 +155,7 @@ async function pause(
       where ${inFleet("r")} and case when kind = 'catch_up' then $2 else finished_at is null end order by fleet, n for update`,
     [fleet, withCatchUp],
   );
-  for (const name of rows) await applyEvent(tx, name, { is: "paused_by_restore", entry: hold }, now);
+  for (const name of rows) await applyEvent(tx, name, { is: "held", entry: hold }, now);
   const open = rows.filter(({ isOpen }) => isOpen);
   for (const name of open) await changeRollout(tx, name, now);
   return open.map(nameOf);
@@ -219,16 +219,14 @@ export async function finishRestore(pool: Pool, now: Date, hasGit = true): Promi
     if (because !== undefined) throw failure("restore_refused", { because });
     await tx.query("update installation set restore_hold = null");
     const idle = await tx.query<Name>(
-      `select fleet, n from rollouts r where kind = 'catch_up' and holds->'operator'->>'by' = $1
+      `select fleet, n from rollouts r where kind = 'catch_up' and ${PAUSED_BY_RESTORE}
           and not exists (select from attempts a where (a.fleet, a.n) = (r.fleet, r.n) and a.finished_at is null)
         order by fleet, n for update`,
-      [RESTORE_PRINCIPAL],
     );
     for (const name of idle.rows)
       await changeRollout(tx, name, now, () => applyEvent(tx, name, { is: "lifted", hold: "operator" }, now));
     const { rows } = await tx.query<Name>(
-      "select fleet, n from rollouts where finished_at is null and holds->'operator'->>'by' = $1 order by fleet, n",
-      [RESTORE_PRINCIPAL],
+      `select fleet, n from rollouts r where finished_at is null and ${PAUSED_BY_RESTORE} order by fleet, n`,
     );
     await appendAudit(tx, { ...AUDITED, action: "restore.finish", detail: { paused: rows.length } }, now);
     return rows.map(nameOf);

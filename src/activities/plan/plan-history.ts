@@ -3,6 +3,7 @@ import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan-input.ts";
 import {
   CHANGE_WITHOUT_HOSTS,
+  inheritedPauseOf,
   mergeStops,
   stopCauseOf,
   stopsOfHosts,
@@ -144,11 +145,10 @@ function summarize(
 ): Pick<FleetHistory, "active" | "newest" | "pause" | "awaits"> {
   const ending = last.find(({ fleet, state }) => !isFinalState(state) && !inGit.has(fleet));
   const replaced = last.find(({ wantedKey }) => wantedKey === row.plannedKey);
-  const cause = replaced === undefined ? null : stopCauseOf(replaced);
   return {
     active: own === undefined || isFinalState(own.state) ? null : own,
     newest: last[0] === undefined ? null : { ...last[0], config: configOf(last[0]) },
-    pause: cause?.kind === "pause" ? cause : null,
+    pause: replaced === undefined ? null : inheritedPauseOf(replaced),
     awaits: ending === undefined ? null : `${ending.fleet}/${ending.n}`,
   };
 }

@@ -10,7 +10,7 @@ import { fleets as fleetsOf } from "../../domain/gitops/snapshot.ts";
 import { decidePromotion } from "../../domain/promotion/decide-promotion.ts";
 import { followsOf, leadersOf, upstreamOf } from "../../domain/promotion/follows.ts";
 import type { FleetStanding } from "../../domain/promotion/leader.ts";
-import { holdOf, type Promotion, type PromotionStatus, holdsWithoutLeader } from "../../domain/promotion/promotion.ts";
+import { holdOf, type Promotion, type PromotionStatus, holdWithoutLeader } from "../../domain/promotion/promotion.ts";
 import type { LeaderHealth } from "../../domain/promotion/soak.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
@@ -198,7 +198,7 @@ const NOTIFIED: ReadonlySet<PromotionStatus> = new Set(["leader_stopped", "versi
 
 async function record(tx: Db, row: RolloutRow, next: Promotion | null, now: Date): Promise<void> {
   await setPromotion(tx, row, next, { now, isDue: true });
-  const kept = next === null ? holdsWithoutLeader(row.promotion, now.toISOString())?.earlier_stop : undefined;
+  const kept = next === null ? holdWithoutLeader(row.promotion, now.toISOString()) : undefined;
   if (kept !== undefined) return notePaused(tx, row, kept.reason, now);
   if (next?.overdueSinceMs !== undefined) await noteOverdue(tx, row, next.reason, next.overdueSinceMs, now);
   if (next?.status === row.promotion?.status && next !== null) return;

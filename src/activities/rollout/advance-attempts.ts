@@ -134,8 +134,8 @@ export async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date
   // A rollback, a revert and a catch-up have nothing to return to, and a superseded rollout leaves the decision to its successor.
   const action = row.ending !== null || row.kind === "catch_up" || row.isRevert ? "pause" : row.policy.onThreshold;
   const entry = { at: now.toISOString(), by: "system", reason };
-  const holds = { threshold: { ...entry, ...(namesCause && { namesCause }) } };
-  await applyEvent(tx, row, action === "pause" ? { is: "held", holds } : { is: "stopped", ending: action, entry }, now);
+  const held = { is: "held", entry: { ...entry, kind: "threshold", ...(namesCause && { namesCause }) } } as const;
+  await applyEvent(tx, row, action === "pause" ? held : { is: "stopped", ending: action, entry }, now);
   const object = `rollout/${row.fleet}/${row.n}`;
   const detail = { reason, action };
   await appendAudit(tx, { principal: "system", action: "rollout.threshold", object, outcome: "accepted", detail }, now);

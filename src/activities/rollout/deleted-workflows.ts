@@ -54,7 +54,10 @@ export async function pauseForDeletedWave({ pool, now }: Deps, name: RolloutName
 
 /** Returns whether it paused the rollout. */
 async function pause(tx: Db, row: RolloutRow, reason: string, now: Date): Promise<boolean> {
-  const event = { is: "workflow_deleted", entry: { at: now.toISOString(), by: "system", reason } } as const;
+  const event = {
+    is: "held",
+    entry: { kind: "deleted_workflow", at: now.toISOString(), by: "system", reason },
+  } as const;
   if (!(await applyEvent(tx, row, event, now))) return false;
   await notePaused(tx, row, reason, now);
   const entry = { principal: "system", action: "rollout.pause", object: `rollout/${row.fleet}/${row.n}` };

@@ -124,7 +124,8 @@ async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number)
     if (row === undefined || isFinalState(row.state)) return true;
     const holds = await readRevokedHold(tx, row);
     if (holds.revoked === undefined) return false;
-    await changeRollout(tx, row, now(), () => applyEvent(tx, row, { is: "held", holds }, now()));
+    const entry = { ...holds.revoked, kind: "revoked" } as const;
+    await changeRollout(tx, row, now(), () => applyEvent(tx, row, { is: "held", entry }, now()));
     return true;
   });
 }

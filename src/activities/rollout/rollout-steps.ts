@@ -53,7 +53,7 @@ export function createStepActivities(deps: RolloutDeps) {
           const wave = await waitingFor(tx, row, now());
           if (wave === undefined) return;
           const entry = { at: now().toISOString(), by: "system", reason: `wave ${wave} was not approved in time` };
-          await applyEvent(tx, row, { is: "held", holds: { approval_timeout: entry } }, now());
+          await applyEvent(tx, row, { is: "held", entry: { ...entry, kind: "approval_timeout" } }, now());
           const object = `rollout/${ref.fleet}/${ref.n}`;
           await appendAudit(
             tx,

@@ -5,7 +5,14 @@ import { describeHolds } from "../../domain/rollout/blockers.ts";
 import { decideWave, hasWork, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { describeCanary } from "../../domain/data-flow/gate/forecasts.ts";
 import { summarizeWaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
-import { causeOfNoEvidence, type Hold, type HoldEntry } from "../../domain/rollout/holds.ts";
+import {
+  causeOfNoEvidence,
+  type Hold,
+  type FlowCause,
+  type Lack,
+  type Pause,
+  type WaveGate,
+} from "../../domain/rollout/holds.ts";
 import { ROLLBACK_WAIT_MS } from "../../domain/rollout/host-watch.ts";
 import { countInFlight, hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
@@ -160,14 +167,14 @@ async function recordVerdict(
 export async function hold(
   tx: Db,
   row: RolloutRow,
-  kind: Hold,
+  kind: WaveGate | "no_evidence",
   reason: string,
   now: Date,
-  cause?: Pick<HoldEntry, "lacks" | "flow">,
+  cause?: { lacks: Lack } | { flow: FlowCause },
 ): Promise<void> {
   const { fleet, n, holds } = row;
   const held = { at: holds[kind]?.at ?? now.toISOString(), by: "system", reason, ...cause };
-  await applyEvent(tx, row, { is: "held", holds: { [kind]: held } }, now);
+  await applyEvent(tx, row, { is: "held", entry: { ...held, kind } }, now);
   if (holds[kind] !== undefined) return;
   // Users were already notified of a threshold hold, and of a hold with the same cause.
   const isRepeat = kind === "no_evidence" && causeOfNoEvidence({ ...holds, no_evidence: held }) !== undefined;
@@ -183,11 +190,12 @@ async function lift(tx: Db, row: RolloutRow, k: number, kind: Hold, now: Date): 
 }
 
 async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
-  const operator: HoldEntry = {
+  const entry: Pause = {
+    kind: "offline",
     cause: "offline",
     at: now.toISOString(),
     by: "system",
     reason: `${plural(offline, "offline host")} did not reconnect in time`,
   };
-  await applyEvent(tx, row, { is: "held", holds: { operator }, keepsEarlier: true }, now);
+  await applyEvent(tx, row, { is: "held", entry }, now);
 }

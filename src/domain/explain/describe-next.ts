@@ -4,7 +4,7 @@
  */
 import { escapeMarkdown as text } from "../escape-markdown.ts";
 import { formatTime } from "../format-time.ts";
-import { HOLDS, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import { HOLDS, type Attribution, type Holds } from "../rollout/holds.ts";
 import type { ApprovalEntry } from "../rollout/check-control.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "../rollout/phases.ts";
 import {
@@ -38,7 +38,7 @@ export type Described = StatusFacts & {
   next: { what: string; at: string | null } | null;
   holds: Holds;
   ending: Ending | null;
-  endedBy?: HoldEntry | null;
+  endedBy?: Attribution | null;
   approvals: Record<string, ApprovalEntry[]>;
   total: number;
   waves: readonly DescribedWave[];
@@ -88,7 +88,7 @@ const approved = ({ waves, approvals }: Described): string[] =>
     ),
   );
 
-const entryText = ({ by, at, reason }: HoldEntry): string =>
+const entryText = ({ by, at, reason }: Attribution): string =>
   `by ${text(by)} at ${time(at)}: ${reason === "" ? "no reason given" : text(reason)}`;
 
 function waveText(

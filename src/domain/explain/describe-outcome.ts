@@ -1,12 +1,12 @@
 /** The reason that a finished rollout shows: who ended it, and what became of its hosts. */
 import { plural } from "../plural.ts";
-import type { HoldEntry } from "../rollout/holds.ts";
+import type { Attribution } from "../rollout/holds.ts";
 import type { Ending, FinalState } from "../rollout/phases.ts";
 import { countHosts, describeHosts, type Counted } from "./rollout-status.ts";
 
 export type EndedRollout = Counted & {
   ending: Ending | null;
-  endedBy: HoldEntry | null;
+  endedBy: Attribution | null;
   /** Hosts that a rollback or a revert has left with the change. */
   notRolledBack: number;
   isRevert?: boolean;

@@ -1,5 +1,5 @@
 /** Who or what brought a rollout into its state, and what it waits for. */
-import { heldBy, isHeld, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import { heldBy, isHeld, type Attribution, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type RolloutState } from "../rollout/phases.ts";
 
 /** `time`: a window or a bake, which needs no action. */
@@ -22,7 +22,7 @@ const WAITS: Record<RolloutState, WaitsFor> = {
 };
 export const waitsForOf = (state: RolloutState): WaitsFor => WAITS[state];
 
-type Standing = { state: RolloutState; holds: Holds; endedBy: HoldEntry | null };
+type Standing = { state: RolloutState; holds: Holds; endedBy: Attribution | null };
 
 /** Who set the earliest hold or, without a hold, who ended the rollout. Null if neither applies. */
 export function broughtBy({ state, holds, endedBy }: Standing): string | null {

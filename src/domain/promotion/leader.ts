@@ -1,6 +1,6 @@
 /** The state of a fleet that others follow. Times in ms since 1970. */
 import { describeHolds } from "../rollout/blockers.ts";
-import { heldBy, withoutHold, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import { heldBy, withoutHold, type Attribution, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
 import type { Promotion } from "./promotion.ts";
 
@@ -14,7 +14,7 @@ export type NewestChange = {
   state: RolloutState;
   holds: Holds;
   ending: Ending | null;
-  endedBy: HoldEntry | null;
+  endedBy: Attribution | null;
   finishedMs: number | null;
   promotion: Promotion | null;
 };

@@ -1,6 +1,8 @@
 /** What operators read about a restore, in holds, the web UI, `explain` and `doctor`. */
 import type { RolloutState } from "../rollout/phases.ts";
-import type { HoldEntry } from "../rollout/holds.ts";
+import type { Pause } from "../rollout/holds.ts";
+
+export type RestoreHold = Omit<Pause, "kind">;
 
 /**
  * `checking`: hosts are being compared after an outage. `suspected`: some fleets are paused. `detected`: all fleets are
@@ -14,7 +16,7 @@ export const ANNOUNCED_REASON = "the database was restored";
 export const suspectedReason = (evidence: string): string => `the database may have been restored: ${evidence}`;
 
 /** Releases up to 0.4.0 stored only the reason. */
-export const isAnnounced = (hold: HoldEntry): boolean => hold.isAnnounced ?? hold.reason === ANNOUNCED_REASON;
+export const isAnnounced = (hold: RestoreHold): boolean => hold.isAnnounced ?? hold.reason === ANNOUNCED_REASON;
 
 const ANNOUNCE = "stop every myriarchd and run myriarchd after-restore (docs/operate/backup.md)";
 export const RESTORE_ACTIONS: Record<RestoreState, string> = {
@@ -26,7 +28,7 @@ export const RESTORE_ACTIONS: Record<RestoreState, string> = {
 
 export type RestoreFacts = {
   /** Why the whole installation is paused, or null if it is not. */
-  hold: HoldEntry | null;
+  hold: RestoreHold | null;
   signs: readonly { fleet: string; detail: string }[];
   isChecking: boolean;
 };
@@ -62,7 +64,7 @@ export const withCheckReason = (reason: string): string =>
   `${reason === "" ? "" : `${reason}; `}offers wait until hosts are compared with the database after an outage of the server`;
 
 /** What to do about a rollout that a restore has paused. `lifting`: the commands that end the pause. */
-export const restoreAdvice = (hold: HoldEntry, lifting: string): string =>
+export const restoreAdvice = (hold: RestoreHold, lifting: string): string =>
   isAnnounced(hold)
     ? `check that this change was not stopped after the backup; then ${lifting}`
     : `if the database was restored, ${ANNOUNCE}; otherwise ${lifting}`;

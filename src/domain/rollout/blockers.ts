@@ -3,7 +3,16 @@
  * explanations and controls use the same result. The table in docs/reference/blockers.md is tested against `RULES`.
  */
 import type { Frozen } from "./freeze.ts";
-import { distinctHolds, heldBy, type Hold, type HoldEntry, type Holds } from "./holds.ts";
+import {
+  distinctHolds,
+  heldBy,
+  isPauseKind,
+  pauseOf,
+  type PauseKind,
+  type Hold,
+  type Attribution,
+  type Holds,
+} from "./holds.ts";
 import type { Ending } from "./phases.ts";
 import type { WindowGate } from "./window/window-gate.ts";
 
@@ -27,18 +36,7 @@ export type Intent = (typeof INTENTS)[number];
 /** The intents that gates apply to. A new host has nothing to lose, and no gate delays a return to a good state. */
 export const CHECKED_INTENTS: readonly Intent[] = ["forward", "catch_up"];
 
-export type BlockerKind =
-  | Hold
-  | Ending
-  | "offline"
-  | "short_window"
-  | "restore"
-  | "deleted_workflow"
-  | "catch_up_threshold"
-  | "wave"
-  | "blocked"
-  | "freeze"
-  | "window";
+export type BlockerKind = Hold | Ending | PauseKind | "catch_up_threshold" | "wave" | "blocked" | "freeze" | "window";
 export type Blocker = {
   kind: BlockerKind;
   scope: "rollout" | "fleet" | "installation";
@@ -105,26 +103,20 @@ export type Blockable = {
   kind?: "change" | "catch_up";
   holds: Holds;
   ending?: Ending | null;
-  endedBy?: HoldEntry | null;
+  endedBy?: Attribution | null;
 };
-
-/** The principal that sets the `operator` hold after a restore. */
-export const RESTORE_PRINCIPAL = "after-restore";
-
-const SERVER_PAUSES = { window: "short_window", offline: "offline", deleted: "deleted_workflow" } as const;
-/** 0.5.0 stored no cause for a deleted workflow, and early releases none for offline hosts. */
-const releasedCauseOf = ({ reason }: HoldEntry): "deleted" | "offline" =>
-  reason.includes("was deleted in Temporal") ? "deleted" : "offline";
 
 /** The released hold names `operator` and `threshold` each stand for several kinds. */
 export function kindOfHold({ kind, holds }: Blockable, hold: Hold): BlockerKind {
   if (hold === "threshold" && kind === "catch_up") return "catch_up_threshold";
-  if (hold !== "operator") return hold;
-  if (holds.operator?.by === "system") return SERVER_PAUSES[holds.operator.cause ?? releasedCauseOf(holds.operator)];
-  return holds.operator?.by === RESTORE_PRINCIPAL ? "restore" : hold;
+  return hold === "operator" ? (pauseOf(holds)?.kind ?? hold) : hold;
 }
 
-export const blocker = (kind: BlockerKind, scope: Blocker["scope"], entry?: Partial<HoldEntry> | null): Blocker => ({
+export const blocker = (
+  kind: BlockerKind,
+  scope: Blocker["scope"],
+  entry?: Partial<Attribution & { untilMs: number }> | null,
+): Blocker => ({
   kind,
   scope,
   by: entry?.by ?? "system",
@@ -197,7 +189,6 @@ export const describeBlockers = (blockers: readonly Blocker[]): string =>
       const why = reason === "" ? "" : `: ${reason}`;
       if (kind === "no_evidence") return reason;
       if (kind === "earlier_stop") return `includes a change that was stopped earlier${why}`;
-      return PAUSES.includes(kind) ? `paused by ${by}${why}` : `${RULES[kind].name}${why}`;
+      return isPauseKind(kind) ? `paused by ${by}${why}` : `${RULES[kind].name}${why}`;
     })
     .join("; ");
-const PAUSES: readonly BlockerKind[] = ["operator", "offline", "short_window", "restore", "deleted_workflow"];

@@ -4,7 +4,7 @@
  */
 import { clearedHolds, kindOfHold } from "./blockers.ts";
 import type { ControlName, Verdict } from "./check-control.ts";
-import { heldBy, withoutHold, type HoldEntry, type Holds } from "./holds.ts";
+import { heldBy, withoutHold, pauseOf, type Pause, type Attribution, type Holds } from "./holds.ts";
 import type { Ending } from "./phases.ts";
 
 export type StopControl = "pause" | "abort" | "rollback";
@@ -12,7 +12,7 @@ export type StopControl = "pause" | "abort" | "rollback";
 export type StopKind = StopControl | "leader";
 /** When the latest stop of each kind was sent. All times here are ISO 8601 in UTC, so they compare as text. */
 export type StopTimes = Partial<Record<StopKind, string>>;
-type Rollout = { kind: "change" | "catch_up"; holds: Holds; ending: Ending | null; endedBy: HoldEntry | null };
+type Rollout = { kind: "change" | "catch_up"; holds: Holds; ending: Ending | null; endedBy: Attribution | null };
 type Sent = { control: ControlName; sentAt: string };
 
 export const isStop = (control: ControlName): control is StopControl =>
@@ -43,7 +43,7 @@ function liftedBy(control: ControlName, rollout: Rollout, stops: StopTimes): (st
 }
 
 /** A user's entry has the time at which it was applied, so `StopTimes` stands in for it. */
-function serverStops(rollout: Rollout): HoldEntry[] {
+function serverStops(rollout: Rollout): Attribution[] {
   const { holds, ending, endedBy } = rollout;
   const kept = clearedHolds(holds);
   // The failures that exceed a threshold often set `no_evidence` a moment later. That is no second stop.
@@ -55,8 +55,8 @@ function serverStops(rollout: Rollout): HoldEntry[] {
 }
 
 /** A rollback lifts the pauses before it. A pause that was sent after it pauses the rollback. */
-export const pauseKeptBy = (rollout: Rollout, stops: StopTimes, { control, sentAt }: Sent): HoldEntry | undefined =>
-  control === "rollback" && (stops.pause ?? "") > sentAt ? rollout.holds.operator : undefined;
+export const pauseKeptBy = (rollout: Rollout, stops: StopTimes, { control, sentAt }: Sent): Pause | undefined =>
+  control === "rollback" && (stops.pause ?? "") > sentAt ? pauseOf(rollout.holds) : undefined;
 
 /**
  * The time of a stop that takes effect as it is received. Requests that are stored by then were sent before it, even if

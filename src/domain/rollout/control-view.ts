@@ -1,6 +1,6 @@
 /** The controls of a rollout: whether each is allowed, why not, and what it would do. */
 import { affectedHosts, describeEffect, type AffectedHosts, type EffectFacts } from "../explain/describe-effect.ts";
-import type { HoldEntry, Holds } from "./holds.ts";
+import type { Attribution, Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
   isApproved,
@@ -22,7 +22,7 @@ type Rollout = {
   approvals: Record<string, ApprovalEntry[]>;
   chosenBy?: string | null;
   policy?: Pick<FrozenPolicy, "windows">;
-  windowSkip?: HoldEntry | null;
+  windowSkip?: Attribution | null;
 };
 type Wave = { k: number; name: string; approval: Approval; state: WaveState };
 export type ControlFacts = Pick<

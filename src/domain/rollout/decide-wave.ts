@@ -81,10 +81,10 @@ export function decideWave(facts: WaveFacts): WaveDecision {
 function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
   for (const gate of WAVE_GATES) {
     const verdict = gates[gate];
-    const isHeld = holds[gate] !== undefined;
-    if (verdict?.is === "hold" && (holds[gate]?.reason !== verdict.reason || holds[gate].flow !== verdict.flow))
+    const held: Holds["data_flow"] = holds[gate];
+    if (verdict?.is === "hold" && (held?.reason !== verdict.reason || held.flow !== verdict.flow))
       return { do: "hold_gate", gate, reason: verdict.reason, ...(verdict.flow && { flow: verdict.flow }) };
-    if (verdict?.is !== "hold" && isHeld) return { do: "lift_gate", gate };
+    if (verdict?.is !== "hold" && held !== undefined) return { do: "lift_gate", gate };
   }
   return undefined;
 }

@@ -34,28 +34,60 @@ export type FlowCause =
   | "removal"
   | "unanswered"
   | "loss";
-export type HoldEntry = {
-  at: string;
-  by: string;
-  reason: string;
-  /**
-   * For the `operator` hold: why the server paused the rollout. It is kept when a user pauses too, because `resume`
-   * resets that wait.
-   */
-  cause?: "window" | "offline" | "deleted";
-  /** For the `threshold` hold: true if the reason starts with what happened to a host. */
-  namesCause?: boolean;
-  /** For the `no_evidence` hold: what is missing. Releases up to 0.3.0 did not record it. */
-  lacks?: Lack;
-  /** For the `data_flow` hold. Releases up to 0.4.0 did not record it. */
-  flow?: FlowCause;
-  /** For the `operator` hold of a restore: an operator has confirmed that the database was restored. */
+/** Who did something, when and why. */
+export type Attribution = { at: string; by: string; reason: string };
+
+/** The kinds that share the released name `operator`. */
+export const PAUSE_KINDS = ["operator", "offline", "short_window", "restore", "deleted_workflow"] as const;
+export type PauseKind = (typeof PAUSE_KINDS)[number];
+export type Pause = Attribution & {
+  kind: PauseKind;
+  /** The wait that `resume` restarts. A pause takes it over from the pause that it replaces. */
+  cause?: "window" | "offline";
+  /** For `restore`: an operator has confirmed that the database was restored. */
   isAnnounced?: boolean;
-  /** For the `promotion` hold, which usually ends without an operator: what it waits for, and until when. */
-  waitsFor?: "person" | "host" | "server" | "time";
-  untilMs?: number;
 };
-export type Holds = Partial<Record<Hold, HoldEntry>>;
+type Details = {
+  /** True if the reason starts with what happened to a host. */
+  threshold: { namesCause?: boolean };
+  /** Releases up to 0.3.0 did not record it. */
+  no_evidence: { lacks?: Lack };
+  /** Releases up to 0.4.0 did not record it. */
+  data_flow: { flow?: FlowCause };
+  /** This hold usually ends without an operator. */
+  promotion: { waitsFor?: "person" | "host" | "server" | "time"; untilMs?: number };
+};
+type Named = Exclude<Hold, "operator">;
+export type StoredHold<K extends Named> = Attribution & (K extends keyof Details ? Details[K] : unknown);
+/** A hold to set. */
+export type HoldEntry = Pause | { [K in Named]: StoredHold<K> & { kind: K } }[Named];
+/**
+ * As in rows and histories, where a hold's key is its kind. Pauses share a key, so they store their kind, except those
+ * of releases up to 0.5.0. Write with `holdsOf`, and read a pause with `pauseOf`.
+ */
+export type Holds = { [K in Named]?: StoredHold<K> } & { operator?: Omit<Pause, "kind"> & Partial<Pause> };
+
+export const isPauseKind = (kind: string): kind is PauseKind => (PAUSE_KINDS as readonly string[]).includes(kind);
+export const isPause = (entry: HoldEntry): entry is Pause => isPauseKind(entry.kind);
+
+export function holdsOf(entry: HoldEntry): Holds {
+  if (isPause(entry)) return { operator: entry };
+  const { kind, ...stored } = entry;
+  return { [kind]: stored };
+}
+
+/** Releases up to 0.5.0 recognize the pause of a restore by this principal. */
+export const RESTORE_PRINCIPAL = "after-restore";
+
+/** Infers the kind only if an older release has stored the pause. */
+export function pauseOf({ operator: it }: Holds): Pause | undefined {
+  if (it === undefined) return undefined;
+  if (it.kind !== undefined) return { ...it, kind: it.kind };
+  if (it.by !== "system") return { ...it, kind: it.by === RESTORE_PRINCIPAL ? "restore" : "operator" };
+  if (it.cause === "window") return { ...it, kind: "short_window" };
+  if (it.reason.includes("was deleted in Temporal")) return { ...it, kind: "deleted_workflow" };
+  return { ...it, kind: "offline", cause: "offline" };
+}
 
 export const heldBy = (holds: Holds): Hold[] => HOLDS.filter((hold) => holds[hold] !== undefined);
 /** A workflow and its watcher compare this text to notice a change. */

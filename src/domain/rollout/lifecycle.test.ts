@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { RESTORE_PRINCIPAL } from "./blockers.ts";
 import { transition, type Lifecycle, type RolloutEvent } from "./lifecycle.ts";
 
 const NOW = 1_000;
@@ -22,12 +21,6 @@ test("a resume resets the failure count only if it lifts the threshold, and keep
     holds: { revoked: entry },
   });
   expect(after({ holds: { threshold: entry } }, { is: "resumed" })).toEqual({ holds: {}, failuresFromMs: NOW });
-});
-
-test("a restore does not replace a user's pause", () => {
-  const event = { is: "paused_by_restore", entry: { ...entry, by: RESTORE_PRINCIPAL } } as const;
-  expect(after({ holds: { operator: entry } }, event)).toBeUndefined();
-  expect(after({}, event)).toEqual({ holds: { operator: event.entry } });
 });
 
 test("a reopened rollout loses its approvals only if it was stopped", () => {

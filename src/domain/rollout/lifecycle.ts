@@ -2,9 +2,20 @@
  * Every change of a rollout's state, holds and ending. The store has one writer for them, which applies these
  * transitions. Times are in milliseconds since 1970.
  */
-import { clearedHolds, holdsAgainst, holdsOfRollback, kindOfHold } from "./blockers.ts";
+import { allows, clearedHolds, holdsOfRollback, INTENTS } from "./blockers.ts";
 import type { Derived } from "./derive-state.ts";
-import { isHeld, withoutHold, type Hold, type HoldEntry, type Holds } from "./holds.ts";
+import {
+  holdsOf,
+  isHeld,
+  isPause,
+  pauseOf,
+  withoutHold,
+  type HoldEntry,
+  type Pause,
+  type Hold,
+  type Attribution,
+  type Holds,
+} from "./holds.ts";
 import { isFinalState, type Ending, type FinalState, type RolloutState } from "./phases.ts";
 
 export type Lifecycle = {
@@ -22,7 +33,7 @@ export type LifecyclePatch = Partial<
     nextWhat: string | null;
     nextMs: number | null;
     wave: number | null;
-    endedBy: HoldEntry | null;
+    endedBy: Attribution | null;
     undoneBy: string;
     approvals: Record<string, never>;
     preparedMs: null;
@@ -35,25 +46,21 @@ export type LifecyclePatch = Partial<
 >;
 
 export type RolloutEvent =
-  /** Sets these holds. `keepsEarlier`: a hold that is already set stays as it is. */
-  | { is: "held"; holds: Holds; keepsEarlier?: true }
+  /** `keepsEarlier`: a hold that is already set stays as it is. */
+  | { is: "held"; entry: HoldEntry; keepsEarlier?: true }
   | { is: "lifted"; hold: Hold }
-  | { is: "paused"; entry: HoldEntry }
-  | { is: "paused_by_restore"; entry: HoldEntry }
   | { is: "resumed" | "retried" }
   /** A finished rollout runs again. `holds`: those that apply to the new run. */
   | { is: "reopened"; holds: Holds }
   /** The planner has hosts for the catch-up, which may have ended. */
   | { is: "catch_up_planned"; holds: Holds }
   /** A user, a threshold or a newer change ends the rollout. */
-  | { is: "stopped"; ending: Ending; entry: HoldEntry }
+  | { is: "stopped"; ending: Ending; entry: Attribution }
   /** `pause`: a pause that was sent after the rollback, and so applies to it. */
-  | { is: "rollback_requested"; pause: HoldEntry | undefined }
-  | { is: "rollback_begun"; entry: HoldEntry }
+  | { is: "rollback_requested"; pause: Pause | undefined }
+  | { is: "rollback_begun"; entry: Attribution }
   /** The rollback of the older rollout `by` undoes this one too. */
-  | { is: "undone"; by: string; entry: HoldEntry }
-  /** Replaces a pause that blocks only some offers. A rollback is not paused. */
-  | { is: "workflow_deleted"; entry: HoldEntry }
+  | { is: "undone"; by: string; entry: Attribution }
   | { is: "derived"; derived: Derived; wave: number | null }
   | { is: "ended"; outcome: FinalState; reason: string }
   | { is: "recounted"; reason: string };
@@ -64,17 +71,10 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
   const isOpen = !isFinalState(state);
   switch (event.is) {
     case "held":
-      return { holds: { ...holds, ...event.holds, ...(event.keepsEarlier && holds) } };
+      if (isPause(event.entry)) return paused(it, event.entry);
+      return { holds: { ...holds, ...holdsOf(event.entry), ...(event.keepsEarlier && holds) } };
     case "lifted":
       return withHolds(it, withoutHold(holds, event.hold), nowMs);
-    case "paused": {
-      const cause = kindOfHold(it, "operator") === "offline" ? "offline" : holds.operator?.cause;
-      return { holds: { ...holds, operator: { ...event.entry, ...(cause && { cause }) } } };
-    }
-    case "workflow_deleted":
-      return pausedForDeletion(it, event.entry);
-    case "paused_by_restore":
-      return pausedByRestore(it, event.entry);
     case "resumed":
       return withHolds(it, clearedHolds(holds), nowMs);
     case "retried": {
@@ -89,7 +89,7 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
       return isOpen ? stopped(it, event, nowMs) : undefined;
     case "rollback_requested": {
       const kept = holdsOfRollback(clearedHolds(holds));
-      return { holds: { ...kept, ...(event.pause && { operator: event.pause }) }, failuresFromMs: nowMs };
+      return { holds: { ...kept, ...(event.pause && holdsOf(event.pause)) }, failuresFromMs: nowMs };
     }
     case "rollback_begun":
       return {
@@ -164,13 +164,18 @@ function shown(it: Lifecycle, { derived, wave }: EventOf<"derived">, nowMs: numb
   };
 }
 
-function pausedForDeletion(it: Lifecycle, entry: HoldEntry): LifecyclePatch | undefined {
-  const isStopped = holdsAgainst(it, "rollback").operator !== undefined;
-  if (isFinalState(it.state) || it.ending !== null || isStopped) return undefined;
-  return { holds: { ...it.holds, operator: { ...entry, cause: "deleted" } } };
+/** A rollout has one pause. The server replaces only one that lets some offers through, or that of an earlier restore. */
+function paused(it: Lifecycle, pause: Pause): LifecyclePatch | undefined {
+  // An ending rollout has its stop already, and a rollback must not wait.
+  if (pause.kind === "deleted_workflow" && (isFinalState(it.state) || it.ending !== null)) return undefined;
+  const before = pauseOf(it.holds);
+  const replaces =
+    before === undefined ||
+    pause.kind === "operator" ||
+    (pause.kind === "restore" && before.kind === "restore") ||
+    (blocksAll(pause) && !blocksAll(before));
+  if (!replaces) return undefined;
+  return { holds: { ...it.holds, ...holdsOf({ ...pause, ...(before?.cause && { cause: before.cause }) }) } };
 }
 
-function pausedByRestore(it: Lifecycle, entry: HoldEntry): LifecyclePatch | undefined {
-  const isReplaced = it.holds.operator === undefined || kindOfHold(it, "operator") === "restore";
-  return isReplaced ? { holds: { ...it.holds, operator: entry } } : undefined;
-}
+const blocksAll = (pause: Pause): boolean => INTENTS.every((intent) => !allows([pause], intent));

@@ -2,7 +2,7 @@
  * What a rollback does beyond its own rollout: which rollouts it stops, and what becomes of each fleet's last known good
  * state. `decideReturn` decides about each host.
  */
-import type { HoldEntry } from "./holds.ts";
+import type { Attribution } from "./holds.ts";
 import { isFinalState, type RolloutState } from "./phases.ts";
 import { stopsOfHosts, type Stop } from "./plan/stops.ts";
 
@@ -88,7 +88,7 @@ export const stopsFor = ({ stopFor }: FleetReset, stops: readonly Stop[]): Stop[
   stopFor === "all" ? [...stops] : stopsOfHosts(stops, stopFor);
 
 /** The cause that the rollouts in `abort` and `undo` show. */
-export const undoneBy = ({ fleet, n }: Name, entry: HoldEntry): HoldEntry => ({
+export const undoneBy = ({ fleet, n }: Name, entry: Attribution): Attribution => ({
   ...entry,
   reason: `undone by the rollback of ${fleet}/${n}${entry.reason && `: ${entry.reason}`}`,
 });

@@ -1,5 +1,5 @@
 /** Release pins: a user keeps a release that nothing else needs. */
-import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import type { Attribution } from "../../domain/rollout/holds.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { appendEvent } from "../events.ts";
@@ -26,7 +26,7 @@ export async function lockRelease(tx: Db, { distribution, version }: ReleaseName
 export async function pinRelease(
   tx: Db,
   it: ReleaseName,
-  { by, reason }: HoldEntry,
+  { by, reason }: Attribution,
   until: Date | null,
   now: Date,
 ): Promise<PinChange | undefined> {
@@ -45,7 +45,7 @@ export async function pinRelease(
 export async function unpinRelease(
   tx: Db,
   it: ReleaseName,
-  { by, reason }: HoldEntry,
+  { by, reason }: Attribution,
   now: Date,
 ): Promise<PinChange | undefined> {
   if (!(await lockRelease(tx, it))) return undefined;

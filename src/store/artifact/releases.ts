@@ -3,7 +3,7 @@
  * target, and pauses its rollouts. Its archives are kept, because hosts may still run it.
  */
 import { CHANNELS } from "../../domain/channels.ts";
-import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import type { Attribution } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { notify, type Db } from "../database.ts";
@@ -20,7 +20,7 @@ import { applyEvent } from "../rollout/write-lifecycle.ts";
 import type { RolloutEvent } from "../../domain/rollout/lifecycle.ts";
 
 export type ReleaseRow = ReleaseName & {
-  revoked: HoldEntry | null;
+  revoked: Attribution | null;
   /** The platforms for which an archive was requested, such as `linux_amd64`. */
   platforms: string[];
   /** The number of collectors that report this release. */
@@ -49,7 +49,7 @@ export async function listReleases(db: Db, only?: ReleaseName): Promise<ReleaseR
  * Stops offering the release: its open rollouts get the hold `revoked`, and unsent offers are withdrawn. Idempotent.
  * Call it inside a transaction.
  */
-export async function revokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry, now: Date): Promise<ReleaseChange> {
+export async function revokeRelease(tx: Db, it: ReleaseName, entry: Attribution, now: Date): Promise<ReleaseChange> {
   const { rowCount } = await tx.query(
     `insert into releases (distribution, version, revoked_at, revoked_reason, revoked_by) values ($1, $2, $3, $4, $5)
      on conflict (distribution, version) do update set revoked_at = excluded.revoked_at,
@@ -58,12 +58,12 @@ export async function revokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry, n
   );
   const changed = (rowCount ?? 0) > 0;
   if (changed) await tellRevoked(tx, it, entry, now);
-  const held = await changeHolds(tx, it, { is: "held", holds: { revoked: entry }, keepsEarlier: true }, now);
+  const held = await changeHolds(tx, it, { is: "held", entry: { ...entry, kind: "revoked" }, keepsEarlier: true }, now);
   await record(tx, "release.revoke", it, entry, { changed, held }, now);
   return { changed, held };
 }
 
-async function tellRevoked(tx: Db, { distribution, version }: ReleaseName, by: HoldEntry, at: Date): Promise<void> {
+async function tellRevoked(tx: Db, { distribution, version }: ReleaseName, by: Attribution, at: Date): Promise<void> {
   await openNotice(tx, "release_revoked", { distribution, version }, at, true);
   const key = `release_revoked:${distribution}/${version}:${at.toISOString()}`;
   const data = { distribution, version, by: by.by, reason: by.reason };
@@ -71,7 +71,7 @@ async function tellRevoked(tx: Db, { distribution, version }: ReleaseName, by: H
 }
 
 /** Lifts the revocation and resumes the rollouts that have no other hold. Call it inside a transaction. */
-export async function unrevokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry, now: Date): Promise<ReleaseChange> {
+export async function unrevokeRelease(tx: Db, it: ReleaseName, entry: Attribution, now: Date): Promise<ReleaseChange> {
   const { rowCount } = await tx.query(
     `update releases set revoked_at = null, revoked_reason = null, revoked_by = null
       where distribution = $1 and version = $2 and revoked_at is not null`,
@@ -117,7 +117,7 @@ export type Deletion = { changed: boolean; archives: number; users: ReleaseUser[
 export async function deleteRelease(
   tx: Db,
   it: ReleaseName,
-  entry: HoldEntry,
+  entry: Attribution,
   now: Date,
 ): Promise<Deletion | undefined> {
   if (!(await lockRelease(tx, it))) return undefined;
@@ -148,7 +148,7 @@ async function record(
   tx: Db,
   action: string,
   { distribution, version }: ReleaseName,
-  { by, reason }: HoldEntry,
+  { by, reason }: Attribution,
   { changed, held }: ReleaseChange,
   now: Date,
 ): Promise<void> {

@@ -1,5 +1,5 @@
 /** Reads each fleet's newest rollout, and what stopped it, for the planner. */
-import type { HoldEntry, Holds } from "../../domain/rollout/holds.ts";
+import type { Attribution, Holds } from "../../domain/rollout/holds.ts";
 import type { Ending, RolloutState } from "../../domain/rollout/phases.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../database.ts";
@@ -11,7 +11,7 @@ export type EarlierRollout = RolloutName & {
   state: RolloutState;
   holds: Holds;
   ending: Ending | null;
-  endedBy: HoldEntry | null;
+  endedBy: Attribution | null;
   /**
    * Always `supersede` while the rollout waits for promotion, because its leader has moved on, or has an inherited
    * stop, because the new change may be the fix.

@@ -170,7 +170,12 @@ export async function supersedeRollout(
     const waiting = (await readWaves(tx, fleet, n)).find(isInGrace);
     if (waiting === undefined) return;
     const reason = `wave ${waiting.name} had no updated host that was healthy and connected`;
-    await applyEvent(tx, row, { is: "held", holds: { no_evidence: { ...entry, reason } }, keepsEarlier: true }, now);
+    await applyEvent(
+      tx,
+      row,
+      { is: "held", entry: { ...entry, kind: "no_evidence", reason }, keepsEarlier: true },
+      now,
+    );
   });
   const object = `rollout/${fleet}/${n}`;
   return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];

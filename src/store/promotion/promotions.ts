@@ -1,6 +1,6 @@
 /** Writes a rollout's promotion together with its hold. Call these with the rollout's row locked. */
 import { findObject } from "../../domain/gitops/snapshot.ts";
-import { firstHold, holdOf, type Promotion, holdsWithoutLeader } from "../../domain/promotion/promotion.ts";
+import { firstHold, holdOf, type Promotion, holdWithoutLeader } from "../../domain/promotion/promotion.ts";
 import type { Db } from "../database.ts";
 import { readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
@@ -18,8 +18,8 @@ export async function setPromotion(
 ): Promise<void> {
   if (promotion?.stops.some((id) => before?.stops.includes(id) !== true) === true)
     await recordStopTime(tx, { fleet, n }, "leader", now);
-  const kept = promotion === null ? holdsWithoutLeader(before, now.toISOString()) : undefined;
-  if (kept !== undefined) await applyEvent(tx, { fleet, n }, { is: "held", holds: kept }, now);
+  const kept = promotion === null ? holdWithoutLeader(before, now.toISOString()) : undefined;
+  if (kept !== undefined) await applyEvent(tx, { fleet, n }, { is: "held", entry: kept }, now);
   const hold = promotion === null ? undefined : holdOf(promotion, now.toISOString(), holds.promotion);
   await tx.query(
     "update rollouts set promotion = $3, promotion_due = promotion_due or $4 where fleet = $1 and n = $2",
@@ -28,7 +28,7 @@ export async function setPromotion(
   await applyEvent(
     tx,
     { fleet, n },
-    hold ? { is: "held", holds: { promotion: hold } } : { is: "lifted", hold: "promotion" },
+    hold ? { is: "held", entry: { ...hold, kind: "promotion" } } : { is: "lifted", hold: "promotion" },
     now,
   );
 }
@@ -40,7 +40,7 @@ export async function checkPromotionAgain(tx: Db, row: RolloutRow, now: Date): P
   const snapshot = await readSnapshot(tx);
   const leader = snapshot && findObject(snapshot, "Fleet", row.fleet)?.spec.follows?.fleet;
   if (leader === undefined) return;
-  await applyEvent(tx, row, { is: "held", holds: firstHold(leader, now.toISOString()) }, now);
+  await applyEvent(tx, row, { is: "held", entry: firstHold(leader, now.toISOString()) }, now);
 }
 
 export async function markTold(db: Db, { fleet, n }: RolloutName): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { isComparisonEnough, type Progress } from "../../domain/restore/continuity.ts";
-import { RESTORE_PRINCIPAL } from "../../domain/rollout/blockers.ts";
+import { RESTORE_PRINCIPAL } from "../../domain/rollout/holds.ts";
 import { notify, transaction, type Db, type Pool } from "../database.ts";
 import { SIGN_FLEETS } from "./findings.ts";
 
@@ -93,6 +93,9 @@ export async function endWait(db: Db, { id }: RestoreCheck): Promise<boolean> {
   return rowCount === 1;
 }
 
+/** SQL: the pause of rollout `r` has the kind `restore`, as `pauseOf` reads it. */
+export const PAUSED_BY_RESTORE = `coalesce(r.holds#>>'{operator,kind}' = 'restore', r.holds#>>'{operator,by}' = '${RESTORE_PRINCIPAL}')`;
+
 /**
  * A sign stays until Git was read, because a commit that was rolled back is planned only then. If it has paused its
  * fleet's catch-up, it stays until a user resumes that, so that no later commit brings a stopped change back.
@@ -107,8 +110,7 @@ export async function expireCheck(db: Db): Promise<void> {
          returning host)
      delete from restore_signs x where at < now() - ${KEPT} and not exists (select from unread)
        and not exists (select from rollouts r where r.fleet = any(${SIGN_FLEETS}) and r.n = 0 and r.finished_at is null
-         and r.holds->'operator'->>'by' = $1)`,
-    [RESTORE_PRINCIPAL],
+         and ${PAUSED_BY_RESTORE})`,
   );
 }
 

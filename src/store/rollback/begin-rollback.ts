@@ -4,7 +4,7 @@
  */
 import { PLAN_AGAIN } from "../../domain/rollout/attempt/transition.ts";
 import { blocker } from "../../domain/rollout/blockers.ts";
-import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import type { Attribution } from "../../domain/rollout/holds.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
@@ -41,7 +41,7 @@ export async function lockForRollback(tx: Db, name: RolloutName): Promise<void> 
   );
 }
 
-export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, now: Date): Promise<void> {
+export async function beginRollback(tx: Db, row: RolloutRow, entry: Attribution, now: Date): Promise<void> {
   // The subqueries for each host are estimated as expensive, and compiling them would take longer than running them.
   await tx.query("select set_config('jit', 'off', true)");
   const { scope, plan } = await readRollback(tx, row);
@@ -94,7 +94,7 @@ const planAgain = (tx: Db, fleets: readonly string[]): Promise<unknown> =>
     [fleets],
   );
 
-async function abortNow(tx: Db, name: RolloutName, entry: HoldEntry, now: Date): Promise<void> {
+async function abortNow(tx: Db, name: RolloutName, entry: Attribution, now: Date): Promise<void> {
   await changeRollout(tx, name, now, () => applyEvent(tx, name, { is: "stopped", ending: "abort", entry }, now));
   await recordStopTime(tx, name, "abort", now);
   await changeRollout(tx, name, now, (row) => withdrawBeforeStop(tx, row, "aborted", now));

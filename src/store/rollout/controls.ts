@@ -5,7 +5,7 @@
 import { describeHolds } from "../../domain/rollout/blockers.ts";
 import { checkOrder, isRecorded, isStop, pauseKeptBy, stopTimeMs } from "../../domain/rollout/control-order.ts";
 import { hasWork } from "../../domain/rollout/decide-wave.ts";
-import type { HoldEntry, Holds } from "../../domain/rollout/holds.ts";
+import { pauseOf, type Attribution, type Holds, type Pause } from "../../domain/rollout/holds.ts";
 import {
   countedApprovals,
   checkControl,
@@ -164,10 +164,10 @@ function describe(control: ControlName, holds: Holds, after: RolloutRow): string
   return after.next === null ? after.reason : `${after.reason}; next: ${after.next.what}`;
 }
 
-type Effect = (tx: Db, row: RolloutRow, call: ControlCall, now: Date, keptPause?: HoldEntry) => Promise<void>;
+type Effect = (tx: Db, row: RolloutRow, call: ControlCall, now: Date, keptPause?: Pause) => Promise<void>;
 const EFFECTS: Record<ControlName, Effect> = {
   pause: async (tx, row, call, now) => {
-    await applyEvent(tx, row, { is: "paused", entry: entryOf(call, now) }, now);
+    await applyEvent(tx, row, { is: "held", entry: { ...entryOf(call, now), kind: "operator" } }, now);
   },
   resume: async (tx, row, call, now) => {
     if (row.ending !== "rollback") await liftStops(tx, row);
@@ -182,7 +182,8 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row, now);
     await measureAnew(tx, row, now);
     await applyEvent(tx, row, { is: "resumed" }, now);
-    if (row.holds.operator?.by === "system" || row.holds.operator?.cause !== undefined)
+    const pause = pauseOf(row.holds);
+    if (pause?.cause !== undefined || pause?.kind === "deleted_workflow")
       await tx.query("update waves set resumed_at = $3 where fleet = $1 and n = $2 and state = 'running'", [
         row.fleet,
         row.n,
@@ -279,7 +280,7 @@ async function waiveGates(tx: Db, row: RolloutRow, hasAcceptedDrops: boolean): P
   if (row.holds.data_flow !== undefined) await waiveFlowGate(tx, row, hasAcceptedDrops);
 }
 
-const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
+const entryOf = (call: ControlCall, now: Date): Attribution => ({
   at: now.toISOString(),
   by: call.claimed === undefined ? call.principal : `${call.principal} (says ${call.claimed})`,
   reason: call.reason ?? "",

@@ -9,7 +9,7 @@ import type { DecideView } from "../../domain/rollout/decide.ts";
 import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
 import { describeCanary } from "../../domain/data-flow/gate/forecasts.ts";
 import { summarizeWaveFlow, type WaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
-import { isHeld, type HoldEntry } from "../../domain/rollout/holds.ts";
+import { isHeld, type Attribution } from "../../domain/rollout/holds.ts";
 import type { ControlView } from "../../domain/rollout/check-control.ts";
 import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
 import type { PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
@@ -67,7 +67,7 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   reason: string;
   next: { what: string; at: string | null } | null;
   /** Who asked for the ending. Absent in histories of 0.1.0, like `readAt` and the sizes of waves. */
-  endedBy?: HoldEntry | null;
+  endedBy?: Attribution | null;
   /** When the rows were read. */
   readAt?: string;
   counts: Partial<PhaseCounts>;

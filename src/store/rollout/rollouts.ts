@@ -6,7 +6,7 @@ import type { Promotion } from "../../domain/promotion/promotion.ts";
 import type { Attrition } from "../../domain/rollout/attrition.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
 import { controlViewOf, type ControlFacts } from "../../domain/rollout/control-view.ts";
-import type { HoldEntry, Holds, WaveGate } from "../../domain/rollout/holds.ts";
+import type { Attribution, Holds, WaveGate } from "../../domain/rollout/holds.ts";
 import type { ApprovalEntry, ControlView } from "../../domain/rollout/check-control.ts";
 import {
   noCounts,
@@ -64,14 +64,14 @@ export type RolloutRow = {
   holds: Holds;
   ending: Ending | null;
   /** Who or what asked for that ending, and why. */
-  endedBy: HoldEntry | null;
+  endedBy: Attribution | null;
   /** The user who chose the version. Null if the version comes from Git. */
   chosenBy: string | null;
   chosenReason: string | null;
   chosenAt: Date | null;
   policy: FrozenPolicy;
   /** Who let this run ignore its maintenance windows, and why. */
-  windowSkip: HoldEntry | null;
+  windowSkip: Attribution | null;
   /** Approvals by wave number. */
   approvals: Record<string, ApprovalEntry[]>;
   /** Whether the rollout returns hosts to the last known good state. */

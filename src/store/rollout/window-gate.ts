@@ -6,7 +6,7 @@ import { allows, gateBlockers, intentOf } from "../../domain/rollout/blockers.ts
 import { expectedHostMs, NOTHING_MEASURED, type Measured } from "../../domain/rollout/plan/estimate-host.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { Frozen } from "../../domain/rollout/freeze.ts";
-import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
+import { holdsOf, isHeld, type Pause, type Holds } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { frozenGate, evaluateWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { neverFitsText } from "../../domain/rollout/window/window-text.ts";
@@ -63,12 +63,12 @@ export async function holdWhenNothingFits(tx: Db, row: RolloutRow, gate: WindowG
   const { fleet, n } = row;
   const first = lengthText(expectedHostMs(row.policy));
   const reason = `${neverFitsText(gate)}; resume the rollout to reset the estimate to ${first} per host`;
-  const operator: HoldEntry = { at: now.toISOString(), by: "system", reason, cause: "window" };
-  await applyEvent(tx, row, { is: "held", holds: { operator } }, now);
+  const pause: Pause = { kind: "short_window", at: now.toISOString(), by: "system", reason, cause: "window" };
+  await applyEvent(tx, row, { is: "held", entry: pause }, now);
   const object = `rollout/${fleet}/${n}`;
   const entry = { principal: "system", action: "rollout.window_too_short", object, detail: { reason } };
   await appendAudit(tx, { ...entry, outcome: "accepted" }, now);
-  return { ...row.holds, operator };
+  return { ...row.holds, ...holdsOf(pause) };
 }
 
 async function hasWaiting(tx: Db, { fleet, n }: RolloutRow): Promise<boolean> {

@@ -597,7 +597,7 @@ describe("a stop that Temporal has accepted, and the workflow has not applied ye
     await world.state(1, "paused");
     await world.commit("0.161.0", oneAtATime, {}, { verbosity: "detailed" });
     const next = await world.state(2, "paused", "succeeded");
-    expect(next).toMatchObject({ state: "paused", holds: { operator: { cause: "deleted" } } });
+    expect(next).toMatchObject({ state: "paused", holds: { operator: { kind: "deleted_workflow" } } });
     await world.control("resume", {}, 2);
     await world.state(2, "succeeded");
   });

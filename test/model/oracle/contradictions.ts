@@ -176,7 +176,7 @@ export const contradictionsOf = (views: Views): { rule: string; seen: string }[]
 const shapeOf = ({ n, state, ending, holds, waves, targets }: ShownRollout, circumstances: unknown): string =>
   JSON.stringify([
     [n === 0, state, ending, circumstances],
-    Object.entries(holds).map(([hold, { lacks, flow }]) => [hold, lacks, flow]),
+    [Object.keys(holds), holds.no_evidence?.lacks, holds.data_flow?.flow],
     waves.map((wave) => [wave.state, wave.bakeUntil === null]),
     targets.map((it) => [it.wave, it.direction, it.phase, it.code, it.failureClass, it.isRegressed].join()).toSorted(),
   ]);

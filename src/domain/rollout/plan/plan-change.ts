@@ -1,6 +1,6 @@
 /** The rollout that a new change needs: its targets, whether it is a revert, and the stops that it inherits. */
 import { firstHold } from "../../promotion/promotion.ts";
-import type { Holds } from "../holds.ts";
+import { holdsOf, type Holds } from "../holds.ts";
 import {
   goalOfHost,
   ownGoodOf,
@@ -61,7 +61,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   // Where no host has a configuration every change looks like a revert, and a revert would skip the promotion.
   const isKnown = follows === null || hosts.some(({ is }) => is.hasConfig);
   const isRevert = isUnfinished && !isCarried && isKnown && wantsRollbackTargets(input, baseline, hosts);
-  const promotion = follows === null || isRevert ? null : firstHold(follows.fleet, follows.at);
+  const promotion = follows === null || isRevert ? null : holdsOf(firstHold(follows.fleet, follows.at));
   const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
     some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
   // A revert skips the gates, so it takes only the changed hosts. Catch-up handles other hosts that differ.

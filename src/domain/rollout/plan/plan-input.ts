@@ -1,5 +1,5 @@
 /** The facts about one fleet that the planner decides on. */
-import type { HoldEntry } from "../holds.ts";
+import type { Pause } from "../holds.ts";
 import type { FleetGoal } from "./host-goal.ts";
 import type { Ending } from "../phases.ts";
 import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
@@ -58,8 +58,8 @@ export type PlanInput = ProofFacts & {
   /** Stops that have not been lifted, oldest first. */
   stops?: readonly Stop[];
   bakes?: readonly Bake[];
-  /** An operator's pause of the rollout that a new change replaces. */
-  pause?: HoldEntry | null;
+  /** The pause that a new change inherits from the rollout that it replaces. */
+  pause?: Pause | null;
   settingsOf?: ReadSettings;
   /** This commit moves all of the fleet's hosts in from other fleets. */
   isRenamed?: boolean;

@@ -11,7 +11,7 @@ import { capOf } from "../offer-queues.ts";
 import { NOTHING_MEASURED } from "./estimate-host.ts";
 import { analysisMs, checksOf } from "../analysis/checks.ts";
 import { estimateWaves } from "./estimate.ts";
-import { isHeld, withoutHold, type HoldEntry, type Holds } from "../holds.ts";
+import { isHeld, withoutHold, type Attribution, type Holds } from "../holds.ts";
 import { refuseOffer, type OfferHost, type Refusal } from "../attempt/check-offer.ts";
 import { isBlockedChange, planFleet, type FleetPlan, type LeftOut, type PlanTarget } from "./plan.ts";
 import type { PlanInput } from "./plan-input.ts";
@@ -35,7 +35,7 @@ export type PreviewInput = {
   /** Why the fleet's change is blocked. */
   held: { n: number | null; because: string } | null;
   /** Who revoked the desired release, and why. Null if it is not revoked. */
-  revoked: HoldEntry | null;
+  revoked: Attribution | null;
   /** The kind of executor that installs the version. Default: the updater. */
   carrier?: CarrierKind;
   /** The preview of the fleet that this one follows. */
@@ -85,7 +85,7 @@ export type FleetPreview = {
   catchUp: number;
   held: { n: number | null; because: string } | null;
   /** Set if the desired release is revoked, in which case the rollout starts held. */
-  revoked: HoldEntry | null;
+  revoked: Attribution | null;
 };
 
 export function previewFleet(asked: PreviewInput): FleetPreview {

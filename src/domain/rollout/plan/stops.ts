@@ -1,7 +1,7 @@
 /** A stop outlives its rollout: a later rollout that carries the stopped change starts paused (docs/guarantees.md). */
 import { kindOfHold, RULES, type BlockerKind } from "../blockers.ts";
 import { changesBetween, keepsAll, keptOf, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
-import { heldBy, type HoldEntry, type Holds } from "../holds.ts";
+import { heldBy, holdsOf, pauseOf, type Pause, type Attribution, type Holds } from "../holds.ts";
 import type { Ending, RolloutState } from "../phases.ts";
 import { ownGoodOf } from "./host-goal.ts";
 import type { PlanHost, WantedState } from "./plan-target.ts";
@@ -11,7 +11,7 @@ import type { Loss } from "../../data-flow/gate/losses.ts";
 /** `pause` is the stored name of the blocker `operator`. */
 type StopKind = "pause" | BlockerKind;
 /** `warning`: the harm that the stopped change may still do. */
-export type StopCause = HoldEntry & { kind: StopKind; warning?: string | undefined };
+export type StopCause = Attribution & { kind: StopKind; warning?: string | undefined };
 export type RolloutChange = {
   /** Null if the rollout changed no version. */
   version: string | null;
@@ -37,7 +37,7 @@ type Stoppable = {
   state: RolloutState;
   holds: Holds;
   ending: Ending | null;
-  endedBy: HoldEntry | null;
+  endedBy: Attribution | null;
   /** The rollout ended as `failed`, and not only for lack of an archive or of a host that can be updated. */
   hasFailedOnHosts: boolean;
 };
@@ -53,6 +53,10 @@ export function stopCauseOf(rollout: Stoppable): StopCause | null {
     return rollout.hasFailedOnHosts ? { at: "", by: "system", reason: "", kind: "blocked" } : null;
   return { ...entry, kind: RULES[hold].inheritedBy === "successor" ? "pause" : hold };
 }
+
+/** The pause that even a successor with another change inherits. */
+export const inheritedPauseOf = (rollout: Stoppable): Pause | null =>
+  stopCauseOf(rollout)?.kind === "pause" ? (pauseOf(rollout.holds) ?? null) : null;
 
 /** A state to compare with stops. `goodOf`: the values that count as good on a host, and so cannot be stopped. */
 export type Compared = {
@@ -222,21 +226,14 @@ function describeStop({ rollout, kind, by, reason, warning, version, configs, is
 }
 
 /** The holds that a successor starts with. `pause`: the pause of the rollout that it replaces. */
-export function inheritedHolds(stops: readonly Stop[], pause: HoldEntry | null): Holds {
+export function inheritedHolds(stops: readonly Stop[], pause: Pause | null): Holds {
   const carried = stops.filter(
     ({ isCarried, at, kind, losses }) =>
       isCarried === true && losses === undefined && !(kind === "pause" && at === pause?.at),
   );
   const last = carried.at(-1);
   return {
-    ...(pause !== null && {
-      operator: {
-        at: pause.at,
-        by: pause.by,
-        reason: pause.reason,
-        ...(pause.by === "system" && { cause: "deleted" }),
-      },
-    }),
+    ...(pause !== null && holdsOf({ kind: pause.kind, at: pause.at, by: pause.by, reason: pause.reason })),
     ...(last !== undefined && {
       earlier_stop: { at: last.at, by: last.by, reason: [...new Set(carried.map(describeStop))].join("; ") },
     }),
