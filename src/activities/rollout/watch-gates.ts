@@ -26,6 +26,7 @@ import { excuseOutage } from "./excuse-outage.ts";
 import { loadRollout, type Loaded, type RolloutRef } from "./read-story.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { readStanding } from "./wave-gates.ts";
+import { readDesertion } from "../../store/rollout/deserted-waves.ts";
 
 /** `idleMs`: stop when there was nothing to check for this long. `quantumMs`: return after this time in any case. */
 export type WatchGatesInput = RolloutRef & { recordedId: number; idleMs: number; quantumMs: number };
@@ -99,7 +100,7 @@ async function checkHealth(
   return seen.isStopped ? "stopped" : "checked";
 }
 
-/** Between waves: runs the data flow checks, and reopens the last wave if its gates no longer pass. */
+/** Between waves: runs the data flow checks, and reopens the last wave if its gates no longer pass or its hosts are gone. */
 async function checkStanding(
   { pool }: RolloutDeps,
   row: RolloutRow,
@@ -123,11 +124,15 @@ async function checkStanding(
 async function waveToReopen(db: Db, row: RolloutRow, now: Date): Promise<number | undefined> {
   const waves = await readWaves(db, row.fleet, row.n);
   if (row.finishedAt !== null || row.ending !== null || waves.some(isOpen)) return undefined;
-  const isReverting = hasInFlight(await countByPhase(db, { ...row, k: null, direction: "forward" }));
-  if (!isReverting && (await readStanding(db, row, waves, now)).is !== "hold") return undefined;
   // After a retry, an earlier wave runs first.
   const next = waves.find(({ state }) => !isOver(state));
-  return waves.findLast(({ k, state }) => state === "ended" && k < (next?.k ?? Infinity))?.k;
+  const last = waves.findLast(({ k, state }) => state === "ended" && k < (next?.k ?? Infinity));
+  if (last === undefined) return undefined;
+  const phases = await countByPhase(db, { ...row, k: null, direction: "forward" });
+  const isReverting = hasInFlight(phases);
+  const needsProof = next !== undefined && phases.pending !== undefined;
+  if (isReverting || (needsProof && (await readDesertion(db, row, last.k)) !== undefined)) return last.k;
+  return (await readStanding(db, row, waves, now)).is === "hold" ? last.k : undefined;
 }
 
 type Queries = { start(due: Awaited<ReturnType<typeof readLateMeasurements>>): Promise<void>; isBusy(): boolean };

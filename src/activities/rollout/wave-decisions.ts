@@ -50,7 +50,7 @@ export async function readDecision(
   const evidence = wave === undefined || isBusy ? { healthy: 0, isLost: false } : await readEvidence(db, row, wave.k);
   const isWorking = hasWork({ phases, offline });
   const turnover =
-    wave !== undefined && row.isEphemeral && !isWorking && needsEvidence(row, wave)
+    wave !== undefined && (row.isEphemeral || evidence.healthy === 0) && !isWorking && needsEvidence(row, wave)
       ? await readTurnover(db, row, wave, now)
       : undefined;
   const facts: WaveFacts = {
@@ -127,7 +127,7 @@ async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts }:
     await recordVerdict(tx, row, k, facts, decision.do, now);
   }
   if (decision.do === "lift_no_evidence") await lift(tx, row, k, "no_evidence", now);
-  if (decision.do === "refill" && facts.turnover !== undefined) await refillWave(tx, row, k, facts.turnover);
+  if (decision.do === "refill" && facts.turnover !== undefined) await refillWave(tx, row, k, facts.turnover, now);
   if (decision.do === "lift_gate") await lift(tx, row, k, decision.gate, now);
   if (decision.do === "hold_gate")
     await hold(tx, row, decision.gate, decision.reason, now, decision.flow && { flow: decision.flow });

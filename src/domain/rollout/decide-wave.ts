@@ -8,12 +8,14 @@ import type { GateVerdict } from "./verdict.ts";
 /** An absent gate passes. */
 export type GateVerdicts = Partial<Record<WaveGate, GateVerdict>>;
 
-/** Host turnover in a wave of ephemeral hosts. */
+/** Host turnover in a wave: its ephemeral hosts leave, or all its hosts were deleted, revoked or moved. */
 export type Turnover = {
   remaining: number;
   replacements: readonly string[];
   /** All hosts of the wave have left, but hosts of earlier waves run the change, and no other host waits for it. */
   isCovered: boolean;
+  /** Replacements that are not ephemeral have left too. The change may be the cause, so a user decides. */
+  isRepeated?: boolean;
 };
 
 export type WaveFacts = {
@@ -91,7 +93,10 @@ function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
 
 /** Returns undefined if the wave needs no replacements for hosts that have left. */
 const decideByTurnover = ({ turnover, updatedHosts }: WaveFacts): WaveDecision | undefined =>
-  turnover !== undefined && turnover.replacements.length > 0 && updatedHosts?.is !== "hold"
+  turnover !== undefined &&
+  turnover.replacements.length > 0 &&
+  turnover.isRepeated !== true &&
+  updatedHosts?.is !== "hold"
     ? { do: "refill" }
     : undefined;
 
@@ -131,7 +136,7 @@ function decideByUpdatedHosts(facts: WaveFacts, wave: Wave): WaveDecision | unde
  */
 function holdAfterGrace(facts: WaveFacts, wave: Wave): WaveDecision {
   const hold = holdFor(facts, wave);
-  if (hold.lacks === "update" || facts.holds.threshold !== undefined) return hold;
+  if (hold.lacks === "update" || hold.lacks === "attrition" || facts.holds.threshold !== undefined) return hold;
   if (wave.graceSinceMs === null) return { do: "begin_grace" };
   const untilMs = wave.graceSinceMs + GRACE_MS;
   return facts.nowMs < untilMs ? { do: "wait", untilMs } : hold;
@@ -141,6 +146,11 @@ function holdFor(facts: WaveFacts, { name }: Wave): Extract<WaveDecision, { do: 
   const { phases, offline, updatedHosts, turnover } = facts;
   const hold = (lacks: Lack, reason: string) => ({ do: "hold_no_evidence", lacks, reason }) as const;
   if (updatedHosts?.is === "hold") return hold(updatedHosts.lacks ?? "health", updatedHosts.reason);
+  if (turnover?.isRepeated === true && turnover.replacements.length > 0)
+    return hold(
+      "attrition",
+      `the hosts of wave ${name} have left, and so have their replacements; resume chooses others`,
+    );
   if (turnover?.remaining === 0)
     return hold("hosts", `the hosts of wave ${name} have left, and no connected host can replace them yet`);
   const counts: [number, string][] = [

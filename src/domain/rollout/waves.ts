@@ -121,6 +121,18 @@ export function pickReplacements(rule: WaveRule, members: readonly Member[], rem
   return picked.length + remaining > 0 ? picked : pickWave({ ...rule, upTo: null }, usable).slice(0, 1);
 }
 
+/** Up to `size` connected hosts for a wave that has lost all of its own. Hosts that joined later are the last resort. */
+export function pickSubstitutes(rule: Omit<WaveRule, "last">, members: readonly Member[], size: number): string[] {
+  const free = inOrderOf(members).filter(
+    ({ state, isOffline, matches }) =>
+      state === "free" && isOffline !== true && (!rule.selects || matches.includes(rule.k)),
+  );
+  // A share covers fewer hosts if the fleet has shrunk.
+  const share = rule.upTo === null ? size : takeUp(rule.upTo, free.length);
+  const ranked = free.toSorted((a, b) => rankOf(a) - rankOf(b) || Number(a.joined) - Number(b.joined));
+  return withTesters(ranked, Math.min(size, share)).map(({ host }) => host);
+}
+
 /** The hosts of each wave, if the waves started one after another now. The plan and the preview show this. */
 export function assignWaves(rules: readonly WaveRule[], members: readonly Member[]): string[][] {
   const now = inOrderOf(members).map((member) => ({ ...member }));

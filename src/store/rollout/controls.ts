@@ -30,7 +30,7 @@ import { acceptDrops, refreshFlowPolicy } from "../data-flow/accept-drops.ts";
 import { resetWindows } from "./follow-windows.ts";
 import { jsonb } from "../jsonb.ts";
 import { acceptOfflineHosts } from "./host-watches.ts";
-import { readTurnover } from "./refill-wave.ts";
+import { readTurnover, refillWave } from "./refill-wave.ts";
 import { reopen, replanRetries, retryTargets } from "./retry.ts";
 import { answerKey, requestIdOf, type ControlCall, readNewestRequestMs } from "./rollout-requests.ts";
 import { changeRollout } from "./rollout-state.ts";
@@ -268,7 +268,10 @@ async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promis
       : hasWork({ phases, offline });
   if ((isOpen && wave.state === "running") || (await readEvidence(tx, row, wave.k)).healthy > 0) return;
   // A wave whose hosts have left gets its evidence from their replacements.
-  if (row.attrition !== null && (await readTurnover(tx, row, wave, now)).remaining === 0) return;
+  const turnover = await readTurnover(tx, row, wave, now);
+  if (row.attrition !== null && turnover?.remaining === 0) return;
+  if (!row.isEphemeral && turnover !== undefined && turnover.replacements.length > 0)
+    return wave.state === "ended" ? undefined : refillWave(tx, row, wave.k, turnover, now);
   await waiveEvidence(tx, row, wave.k);
 }
 

@@ -17,14 +17,15 @@ import { hasAttemptInFlight, WAVE_SIZE } from "./counts.ts";
 import { recordHosts } from "./decisions.ts";
 import { bakeAfterGrace, IS_HEALTHY } from "./evidence.ts";
 import type { RolloutName } from "./rollout-name.ts";
+import { IS_LOCKED_OUT } from "./deserted-waves.ts";
 
 /**
- * SQL for the condition of target `t`. A host that has moved, has left, was deleted, or is busy with another attempt
- * counts as healthy, because it is no evidence about this rollout.
+ * SQL for the condition of target `t`. A host that has moved, has left, was deleted or revoked, or is busy with
+ * another attempt counts as healthy, because it is no evidence about this rollout.
  */
 const CONDITION = `case when c.uid is null or (a.direction, a.phase) <> ('forward', 'succeeded') or a.regressed_at is not null
     or ${hasDeparted("a.host")} or (select fleet from wanted where host = a.host) is distinct from a.fleet
-    or ${hasAttemptInFlight("a.host")} then 'healthy'
+    or ${hasAttemptInFlight("a.host")} or ${IS_LOCKED_OUT} then 'healthy'
   when not c.connected then 'offline' when ${IS_HEALTHY} then 'healthy' else 'unhealthy' end`;
 const SEEMS_UNWELL = "(not c.connected or not c.healthy or c.unhealthy_components <> '{}')";
 

@@ -4,6 +4,7 @@ import type { Holds } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
 import type { RolloutName } from "./rollout-name.ts";
+import { IS_DESERTED } from "./deserted-waves.ts";
 
 export type OpenRollout = {
   run: number;
@@ -95,6 +96,7 @@ export async function unwatchedRollouts(db: Db, now: Date, only?: RolloutName): 
     `select fleet, n from rollouts r where finished_at is null and ending is null and ${only === undefined ? "n > 0" : "fleet = $2 and n = $3"}
         and not exists (select from waves where (fleet, n) = (r.fleet, r.n) and state in ('running', 'baking'))
         and (attrition is not null
+          or (select ${IS_DESERTED} from waves v where (v.fleet, v.n) = (r.fleet, r.n) and v.state = 'ended' order by v.k desc limit 1)
           or exists (select from flow_checks where (fleet, n) = (r.fleet, r.n) and due_at <= $1)
           or exists (select from attempts where (fleet, n) = (r.fleet, r.n) and finished_at is null and phase in ${IN_FLIGHT_PHASES})
           or exists (select from host_watches where (fleet, n) = (r.fleet, r.n) and condition = 'offline' and not is_accepted)

@@ -2,6 +2,7 @@
 import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
 import type { RolloutName } from "./rollout-name.ts";
+import { IS_DESERTED } from "./deserted-waves.ts";
 
 /** Later times are stored as null. A window that never opens has a time beyond the range of a date. */
 const LAST_DATE_MS = Date.UTC(9999, 0);
@@ -35,12 +36,17 @@ export async function parkWave(
 /** `isAll`: anything may have changed. */
 export type Changes = { isAll: boolean; fleets: readonly string[]; hosts: readonly string[] };
 
-/** The parked waves that these changes concern, that are due by our clock, or whose rollout has changed unnoticed. */
+/**
+ * The parked waves that these changes concern, that are due by our clock, or whose rollout has changed unnoticed. Also
+ * those that bake without hosts, because no change of a host that has left names its former fleet.
+ */
 export async function readWavesToWake(db: Db, { isAll, fleets, hosts }: Changes, now: Date): Promise<ParkedWave[]> {
   const { rows } = await db.query<ParkedWave>(
     `select p.workflow_id as "workflowId", p.fleet, p.n, p.token from parked_waves p
       where $1 or p.until <= $4 or p.fleet = any($2) or p.rev is distinct from (select rev from rollouts r where r.fleet = p.fleet and r.n = p.n)
-        or p.fleet in (select (select fleet from wanted where host = h.uid) from unnest($3::uuid[]) as h(uid))`,
+        or p.fleet in (select (select fleet from wanted where host = h.uid) from unnest($3::uuid[]) as h(uid))
+        or (select bool_or(${IS_DESERTED}) from waves v join rollouts r using (fleet, n)
+             where (v.fleet, v.n) = (p.fleet, p.n) and r.state = 'baking' and v.state = 'baking' and v.grace_since is null)`,
     [isAll, fleets, hosts, now],
   );
   return rows;
