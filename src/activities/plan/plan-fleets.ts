@@ -80,8 +80,8 @@ export async function planAll(
   const { failures } = isolation;
   const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [], failures };
   const explainLoss = createLossExplainer(snapshot, agents, assigned);
-  const { commit, generation } = snapshot;
-  const context = { commit, generation, successors, proven, fleets, configs, assigned, explainLoss, report, isolation };
+  const planned = { commit: snapshot.commit, generation: snapshot.generation, head: snapshot };
+  const context = { ...planned, successors, proven, fleets, configs, assigned, explainLoss, report, isolation };
   await releaseHosts(deps, opened, context);
   await planChunks(deps, chunksOf(work.filter(({ fleet }) => !isolation.hasFailed(fleet.name))), context, beat);
   await isolation.recover(isInScope);

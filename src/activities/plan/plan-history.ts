@@ -51,10 +51,7 @@ export async function readFleetHistories(
     db,
     rows.map(({ name }) => name),
   );
-  const lastOf = ({ name, predecessors }: FleetRow): RolloutName[] => {
-    const n = numbers.get(name)?.n;
-    return predecessors.length > 0 || n === undefined ? predecessors : [{ fleet: name, n }];
-  };
+  const lastOf = (row: FleetRow): RolloutName[] => lastRollouts(row, numbers.get(row.name)?.n);
   const older = [...numbers].flatMap(([fleet, { open }]) => (open === null ? [] : { fleet, n: open }));
   const earlier = await readEarlier(db, [
     ...new Map([...older, ...rows.flatMap(lastOf)].map((one) => [`${one.fleet}/${one.n}`, one])).values(),
@@ -94,6 +91,16 @@ export async function readFleetHistories(
     });
   }
   return histories;
+}
+
+/** The rollouts that the fleet's next one follows. `n` is the newest under its name. */
+const lastRollouts = ({ name, predecessors, firstN }: FleetRow, n = 0): RolloutName[] =>
+  predecessors.length > 0 || n < firstN ? predecessors : [{ fleet: name, n }];
+
+/** The stops that the fleet's rollouts pass on. */
+export async function readOwnStops(db: Db, row: FleetRow): Promise<readonly Stop[]> {
+  const last = await readEarlier(db, lastRollouts(row, row.nextN - 1));
+  return (await readUnfinished(db, [...last.values()])).stops;
 }
 
 /**
@@ -145,8 +152,10 @@ function summarize(
 ): Pick<FleetHistory, "active" | "newest" | "pause" | "awaits"> {
   const ending = last.find(({ fleet, state }) => !isFinalState(state) && !inGit.has(fleet));
   const replaced = last.find(({ wantedKey }) => wantedKey === row.plannedKey);
+  const active = own === undefined || isFinalState(own.state) ? null : own;
   return {
-    active: own === undefined || isFinalState(own.state) ? null : own,
+    // No change queues behind the rollout of a deleted fleet.
+    active: active !== null && active.n < row.firstN ? { ...active, onNewChange: "supersede" } : active,
     newest: last[0] === undefined ? null : { ...last[0], config: configOf(last[0]) },
     pause: replaced === undefined ? null : inheritedPauseOf(replaced),
     awaits: ending === undefined ? null : `${ending.fleet}/${ending.n}`,

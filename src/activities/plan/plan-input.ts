@@ -28,10 +28,13 @@ import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { readSnapshotOf, type DesiredState, type PlanAgent } from "../../store/fleet/desired-state.ts";
 import { readFleetHistories, type FleetHistory } from "./plan-history.ts";
 import { hex, type FleetWork, type Rendered } from "./plan-render.ts";
+import { readRecreated, type PlannedSnapshot } from "./plan-recreated.ts";
 
 export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   work: FleetWork;
   row: FleetRow;
+  /** This is the first plan of a new fleet that has the name of a deleted one. */
+  isRecreated: boolean;
   plan: PlanInput;
   active: ActiveRollout | null;
   /** The last known good configurations that the planner rendered. They are stored before a target refers to them. */
@@ -41,8 +44,7 @@ export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   /** Freezes of other fleets that must keep applying to the hosts that this plan moves into this fleet. */
   covered: { freeze: string; hosts: readonly string[] }[];
 };
-export type InputContext = {
-  commit: string;
+export type InputContext = PlannedSnapshot & {
   successors: ReadonlyMap<string, string>;
   proven: ProvenSnapshots;
   /** Names of all fleets of the commit. */
@@ -63,8 +65,10 @@ export async function readFleetInputs(
 ): Promise<FleetInput[]> {
   const uids = works.flatMap(({ hosts }) => hosts.map(({ agent }) => agent.uid));
   const historyOf = await readHistories(db, uids, context.now);
+  const stored = works.map((work) => ({ work, row: mustFind(rows, work.fleet.name) }));
+  const recreated = await readRecreated(db, stored, historyOf, context);
   const asked = works.map(({ fleet, hosts, choice }) => {
-    const row = mustFind(rows, fleet.name);
+    const row = recreated.get(fleet.name) ?? mustFind(rows, fleet.name);
     const isSeen = row.seenCommit === context.commit && row.seenChoice === (choice?.id ?? null);
     return {
       row,
@@ -100,8 +104,10 @@ export async function readFleetInputs(
     departed: await readDeparted(db),
   };
   const inputs: FleetInput[] = [];
-  for (const work of works)
-    inputs.push(await readFleetInput(db, work, mustFind(histories, work.fleet.name), shared, context));
+  for (const work of works) {
+    const input = await readFleetInput(db, work, mustFind(histories, work.fleet.name), shared, context);
+    inputs.push({ ...input, isRecreated: recreated.has(work.fleet.name) });
+  }
   return inputs;
 }
 
@@ -146,7 +152,7 @@ async function readFleetInput(
   history: FleetHistory,
   shared: Shared,
   context: InputContext,
-): Promise<FleetInput> {
+): Promise<Omit<FleetInput, "isRecreated">> {
   const { row, active, replaces, freezesFrom, stops = [] } = history;
   const { historyOf, origins } = shared;
   const wantedOf = (uid: string): DesiredState | null => historyOf(uid).wanted;

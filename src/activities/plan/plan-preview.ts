@@ -136,6 +136,7 @@ async function previewFleets(
   await noteMissing(work, (pairings) => missingIn(tx, pairings, configs));
   const context = {
     commit: commit ?? UNCOMMITTED,
+    head: snapshot,
     successors: findSuccessors(agents),
     proven: createProvenSnapshots(),
     fleets: new Set(names),

@@ -37,6 +37,7 @@ import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../st
 import type { FleetInput } from "./plan-input.ts";
 import { recordLosses, type LossContext } from "./plan-losses.ts";
 import { returnDoubted } from "../../store/data-flow/return-doubted.ts";
+import { forgetDeletedFleet } from "../../store/plan/recreated-fleets.ts";
 
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
 export type WriteContext = LossContext & { assigned: ReadonlyMap<string, Assignment>; commit: string };
@@ -53,10 +54,8 @@ export async function writePlans(
   await recordLosses(tx, planned.flatMap(arrivalsOf), context);
   await writeDesired(tx, desired, now);
   // Copy freezes first, so that a new or refreshed rollout shows its freeze from the start.
-  const entries: AuditEntry[] = [];
-  for (const { freezesFrom, work } of planned)
-    for (const from of freezesFrom) entries.push(...(await carryFreeze(tx, from, work.fleet.name)));
-  for (const { freeze, hosts } of planned.flatMap(({ covered }) => covered)) await coverHosts(tx, freeze, hosts);
+  const entries = await copyFreezes(tx, planned);
+  for (const { row, isRecreated } of planned) if (isRecreated) entries.push(await forgetDeletedFleet(tx, row, now));
   await settleHosts(
     tx,
     planned.flatMap(({ decided }) => decided.settled),
@@ -103,6 +102,14 @@ export async function writePlans(
   await appendAudits(tx, entries, now);
   await proveRestored(tx, planned, context);
   return { created: rollouts.map(({ fleet, n }) => `${fleet}/${n}`), superseded };
+}
+
+async function copyFreezes(tx: Db, planned: readonly PlannedFleet[]): Promise<AuditEntry[]> {
+  const entries: AuditEntry[] = [];
+  for (const { freezesFrom, work } of planned)
+    for (const from of freezesFrom) entries.push(...(await carryFreeze(tx, from, work.fleet.name)));
+  for (const { freeze, hosts } of planned.flatMap(({ covered }) => covered)) await coverHosts(tx, freeze, hosts);
+  return entries;
 }
 
 /** A refusal expires without any write, so its fleet is planned again after this time. */

@@ -41,6 +41,8 @@ export type ControlView = {
   failedReturns?: number;
   /** False if Git no longer specifies this rollout's change. */
   isCurrent?: boolean;
+  /** The rollout's fleet was deleted, and a new fleet has its name. */
+  isOfDeletedFleet?: boolean;
   /** Set if the rollout has ended and all its hosts have since moved to other fleets. Names one of those fleets. */
   movedTo?: string | null;
   isRevert?: boolean;
@@ -76,6 +78,9 @@ const APPLY: Verdict = { do: "apply" };
 
 /** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
 export function checkControl(view: ControlView, ask: RequestedControl): Verdict {
+  // Either would give the new fleet the deleted one's last known good state.
+  if (view.isOfDeletedFleet === true && (ask.control === "rollback" || ask.control === "retry"))
+    return conflict("this rollout belongs to an earlier fleet of the same name; change its hosts in Git instead");
   if (isFinalState(view.state)) return checkFinal(view, ask);
   return CHECKS[ask.control](view, ask);
 }

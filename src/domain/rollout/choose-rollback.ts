@@ -17,12 +17,14 @@ export type RollbackChoice = { rollout: { fleet: string; n: number } } | { becau
 
 /**
  * `rollouts`: oldest first, including those under the fleet's former names. `hasUnprovenChange`: see plan/unproven.ts.
+ * `firstN`: lower numbers belong to a deleted fleet of the same name.
  */
 export function chooseAmong(
   fleet: string,
   rollouts: readonly PastRollout[],
   to?: number,
   hasUnprovenChange = false,
+  firstN = 1,
 ): RollbackChoice {
   const isReached = (one: PastRollout): boolean => !one.isUndone && (one.hasBegun || one.ending === "rollback");
   const last = rollouts.findLast(isReached);
@@ -36,6 +38,7 @@ export function chooseAmong(
       because: `the newest change of fleet ${fleet} has reached no host, so revert it in Git; to undo the rollout before it, run myrctl rollback ${last.fleet}/${last.n} --reason TEXT`,
     };
   if (to === undefined) return choose(last, `no rollout of fleet ${fleet} has changed a host`);
+  if (to > 0 && to < firstN) return { because: `rollout ${fleet}/${to} belongs to an earlier fleet of the same name` };
   const own = rollouts.filter((one) => one.fleet === fleet);
   const good = own.find(({ n }) => n === to);
   if (to > 0 && good?.state !== "succeeded")
@@ -44,7 +47,7 @@ export function chooseAmong(
     };
   const after = own.filter(({ n }) => n > to);
   const first = after.find(({ state, isRevert }) => state === "succeeded" && !isRevert) ?? after.findLast(isReached);
-  if (first !== undefined && after.indexOf(first) !== first.n - to - 1)
+  if (first !== undefined && after.indexOf(first) !== first.n - Math.max(to + 1, firstN))
     return { because: `history retention has deleted the rollouts after ${fleet}/${to}` };
   return choose(first, `no rollout after ${fleet}/${to} has changed a host`);
 }

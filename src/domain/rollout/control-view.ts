@@ -33,6 +33,7 @@ export type ControlFacts = Pick<
   | "returning"
   | "failedReturns"
   | "isCurrent"
+  | "isOfDeletedFleet"
   | "movedTo"
   | "isRevert"
   | "undoneBy"

@@ -54,6 +54,8 @@ export type RolloutEvent =
   | { is: "reopened"; holds: Holds }
   /** The planner has hosts for the catch-up, which may have ended. */
   | { is: "catch_up_planned"; holds: Holds }
+  /** The catch-up passes from a deleted fleet to a new one of the same name. */
+  | { is: "fleet_recreated" }
   /** A user, a threshold or a newer change ends the rollout. */
   | { is: "stopped"; ending: Ending; entry: Attribution }
   /** `pause`: a pause that was sent after the rollback, and so applies to it. */
@@ -85,6 +87,8 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
       return isOpen ? undefined : reopened(it, event.holds, nowMs);
     case "catch_up_planned":
       return { ...REOPENED, ...(!isOpen && { state: "running" }), holds: withRevocation(holds, event.holds) };
+    case "fleet_recreated":
+      return { holds: restoreHolds(holds), failuresFromMs: nowMs };
     case "stopped":
       return isOpen ? stopped(it, event, nowMs) : undefined;
     case "rollback_requested": {
@@ -132,6 +136,12 @@ const withHolds = (it: Lifecycle, holds: Holds, nowMs: number): LifecyclePatch =
 
 /** A revocation may have been lifted while the rollout was not running, so only `current` decides that hold. */
 const withRevocation = (holds: Holds, current: Holds): Holds => ({ ...withoutHold(holds, "revoked"), ...current });
+
+/** The pause of a restore concerns the database, whichever fleet has the name. */
+function restoreHolds(holds: Holds): Holds {
+  const pause = pauseOf(holds);
+  return pause?.kind === "restore" ? holdsOf(pause) : {};
+}
 
 /** Approvals from before a stop no longer count. */
 const reopened = (it: Lifecycle, holds: Holds, nowMs: number): LifecyclePatch => ({

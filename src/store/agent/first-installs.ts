@@ -107,7 +107,7 @@ export async function readFleetFacts(db: Db, names: readonly string[]): Promise<
              'movesVersion', r.version is distinct from f.baseline->>'version' and exists (select from targets t where t.fleet = r.fleet and t.n = r.n and t.to_version is not null),
              'needsApproval', exists (select from waves w where w.fleet = r.fleet and w.n = r.n and w.approval <> 'none'
                and w.state in ('pending', 'waiting_approval')))
-           from rollouts r where r.fleet = f.name and r.kind = 'change' order by r.n desc limit 1) as newest
+           from rollouts r where r.fleet = f.name and r.n >= f.first_n order by r.n desc limit 1) as newest
        from fleets f where f.name = any($1)`,
     [names],
   );

@@ -7,6 +7,7 @@ import type { Db } from "../database.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 import { nextCheckMs } from "./flow-checks.ts";
 import { readDoubts } from "./wave-flow.ts";
+import { firstNumberOf } from "../rollout/rollout-name.ts";
 
 /** Any host in doubt holds a catch-up, because hosts that passed earlier are no evidence for it. */
 export async function readCatchUpFlowGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
@@ -30,7 +31,7 @@ export async function readAccepted(
               'allowances', coalesce(r.policy->'dataFlow'->'allowances', '[]'),
               'forecasts', coalesce(r.policy->'dataFlow'->'forecasts', '[]'),
               'isWaived', exists (select from waves w where (w.fleet, w.n) = (r.fleet, r.n) and 'data_flow' = any(w.waived_gates)))
-            from rollouts r where r.fleet = $1 and r.n > 0 and r.state = 'succeeded')) as rollouts
+            from rollouts r where r.fleet = $1 and r.n >= ${firstNumberOf("$1")} and r.state = 'succeeded')) as rollouts
        from rollouts where fleet = $1 and n = 0`,
     [fleet],
   );

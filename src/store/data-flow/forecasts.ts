@@ -13,7 +13,7 @@ import {
   type WaveCounts,
 } from "../../domain/data-flow/gate/forecasts.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "../rollout/rollout-name.ts";
+import { firstNumberOf, type RolloutName } from "../rollout/rollout-name.ts";
 
 /** Records which configuration these objects give the fleet, so that only the forecasts for it count. */
 export function withConfiguration(policy: FlowPolicy, objects: GitObject[], fleet: string): FlowPolicy {
@@ -36,7 +36,7 @@ export function keyOfFleet(objects: GitObject[], name: string): string | undefin
 export async function readUsedDeclarations(db: Db, fleet: string, n: number | null = null): Promise<Declaration[]> {
   const { rows } = await db.query<{ used: Declaration[] | null }>(
     `select policy->'dataFlow'->'declared' as used from rollouts
-      where fleet = $1 and n > 0 and coalesce(n < $2, true) and state = 'succeeded' and not is_revert order by n desc limit 1`,
+      where fleet = $1 and n >= ${firstNumberOf("$1")} and coalesce(n < $2, true) and state = 'succeeded' and not is_revert order by n desc limit 1`,
     [fleet, n],
   );
   return rows[0]?.used ?? [];

@@ -43,7 +43,7 @@ export async function readStandings(db: Db, fleets: readonly string[]): Promise<
         (select jsonb_build_object('n', r.n, 'wantedKey', r.wanted_key, 'commit', r.commit, 'state', r.state,
             'newVersion', nullif(r.version, r.baseline->>'version'), 'holds', r.holds, 'ending', r.ending,
             'endedBy', r.ended_by, 'finishedMs', ${msOf("r.finished_at")}, 'promotion', r.promotion)
-           from rollouts r where r.fleet = x.name and r.n > 0 order by r.n desc limit 1) as newest
+           from rollouts r where r.fleet = x.name and r.n >= f.first_n order by r.n desc limit 1) as newest
        from unnest($1::text[]) as x(name) left join fleets f using (name)`,
     [fleets],
   );

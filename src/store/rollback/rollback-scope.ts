@@ -2,7 +2,7 @@
 import type { RolloutState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import type { Baseline } from "../rollout/rollouts.ts";
-import type { RolloutName } from "../rollout/rollout-name.ts";
+import { firstNumberOf, type RolloutName } from "../rollout/rollout-name.ts";
 
 export type Undone = {
   /** The rollout's fleet, and the fleets that replaced it. */
@@ -35,7 +35,7 @@ export async function readUndone(db: Db, { fleet, n }: RolloutName): Promise<Und
   // Release 0.1.0 stored no baselines.
   const { rows } = await db.query<Omit<Undone, "fleets">>(
     `select coalesce(r.baseline, (select jsonb_build_object('fleet', fleet, 'commit', commit, 'version', version, 'renderVersion', version, 'hasRun', true)
-           from rollouts where fleet = $1 and n between 1 and $2 - 1 and state = 'succeeded' order by n desc limit 1)) as baseline,
+           from rollouts where fleet = $1 and n between ${firstNumberOf("$1")} and $2 - 1 and state = 'succeeded' order by n desc limit 1)) as baseline,
         coalesce(case when r.ending = 'rollback' and r.finished_at is null and r.reopened_at >= (r.ended_by->>'at')::timestamptz then r.has_spread end,
           r.run > 1 or exists (select from fleets f where f.name = any($3) and f.baseline is distinct from r.baseline)) as "hasSpread",
         array(select jsonb_build_object('fleet', l.fleet, 'n', l.n, 'state', l.state, 'version', l.version, 'isUndone', l.undone_by is not null)

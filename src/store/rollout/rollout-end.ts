@@ -74,12 +74,13 @@ export async function endRolloutRow(
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
   if (row.kind === "catch_up") await unmarkWorkflow(tx, row);
   await proveNewest(tx, fleet);
-  if (outcome === "succeeded" && owner.baseline?.hasRun === true && (await hadNoHost(tx, row)))
+  const isGood = outcome === "succeeded" && n >= owner.firstN;
+  if (isGood && owner.baseline?.hasRun === true && (await hadNoHost(tx, row)))
     await tx.query("update fleets set baseline = $2 where name = $1", [
       fleet,
       jsonb({ ...owner.baseline, hasUnprovenChange: true }),
     ]);
-  else if (outcome === "succeeded") await makeBaseline(tx, row);
+  else if (isGood) await makeBaseline(tx, row);
   const object = `rollout/${fleet}/${n}`;
   await appendAudit(
     tx,
@@ -123,7 +124,7 @@ async function blockChange(tx: Db, row: RolloutRow, outcome: FinalState, reason:
 export async function proveNewest(tx: Db, fleet: string): Promise<void> {
   await tx.query(
     `update fleets set (proven_version, proven_commit) = (select version, commit from rollouts
-         where fleet = $1 and kind = 'change' and state = 'succeeded' order by n desc limit 1)
+         where fleet = $1 and n >= first_n and state = 'succeeded' order by n desc limit 1)
       where name = $1`,
     [fleet],
   );

@@ -345,6 +345,7 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
            and phase in ${IN_FLIGHT_PHASES}) as returning,
        $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
        $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent",
+        $2 > 0 and exists (select from fleets where name = $1 and first_n > $2) as "isOfDeletedFleet",
         (select undone_by from rollouts where fleet = $1 and n = $2) as "undoneBy",
         ${hasEnded} and exists (select from rollouts o join fleets f on f.name = o.fleet where o.n > 0 and o.undone_by is null
           and (o.fleet = $1 and o.n > $2 or o.fleet <> $1 and (f.former_names->>$1)::int >= $2)
@@ -441,6 +442,8 @@ export type FleetRow = {
   provenCommit: string | null;
   held: BlockedChange | null;
   nextN: number;
+  /** Rollouts with a lower number belong to a deleted fleet of the same name. */
+  firstN: number;
   changeKey: string | null;
   plannedKey: string | null;
   seenCommit: string | null;
@@ -478,7 +481,7 @@ export const snapshotIdOf = ({ commit, replaced }: Baseline): string => replaced
  */
 export type BlockedChange = { n: number | null; wantedKey: string; because: string; at: string };
 
-export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
+export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN", first_n as "firstN",
   change_key as "changeKey", planned_key as "plannedKey", seen_commit as "seenCommit", seen_choice::text as "seenChoice",
   catch_up_aborted_key as "catchUpAbortedKey", baseline, predecessors, received_stops as "receivedStops", former_names as "formerNames"`;
 
@@ -496,6 +499,7 @@ export const NEW_FLEET: Omit<FleetRow, "name"> = {
   provenCommit: null,
   held: null,
   nextN: 1,
+  firstN: 1,
   changeKey: null,
   plannedKey: null,
   seenCommit: null,

@@ -1,0 +1,109 @@
+/** A fleet is deleted from Git, and its name returns. */
+import { beforeEach, expect, test } from "vitest";
+import { readFleet } from "../../src/store/rollout/rollouts.ts";
+import { applySnapshot } from "../support/worlds/rollout-world.ts";
+import { useDatabase, type Database } from "./support/database.ts";
+import { APPROVED, helpersOf } from "./support/examples.ts";
+import { EDGE, objectsOf, type Fleet } from "./support/repository.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+useDatabase((it) => (database = it));
+const { accept, count } = helpersOf(() => world);
+
+const LAB: Fleet = { ...EDGE, fleet: "lab", sites: ["z"] };
+const OLD: Fleet = { ...EDGE, sites: ["a"] };
+const BAD: Fleet = { ...OLD, batch: 102, policy: { ...APPROVED, onNewChange: "queue" } };
+const NEW: Fleet = { ...EDGE, sites: ["b"], batch: 200 };
+const push = (...fleets: Fleet[]) => world.push({ fleets: [...fleets, LAB] });
+
+/** The batch sizes that a new host receives. */
+async function join(site: string): Promise<number[]> {
+  const host = await world.join({ site });
+  return world.receipts.flatMap((it) => (it.host === host ? (it.config?.batch ?? []) : []));
+}
+
+beforeEach(async () => {
+  world = await World.create(database, { hosts: 2 });
+  await push(OLD);
+  await push({ ...OLD, batch: 101 });
+});
+
+test("a new fleet gets neither the state nor the pauses of the deleted one, and cannot return to it", async () => {
+  const good = world.newest;
+  await push(BAD);
+  await accept("pause");
+  await accept("pause", { on: world.catchUp });
+  await push();
+  await push(NEW);
+  expect(await readFleet(database.pool, "edge")).toMatchObject({ provenCommit: null, held: null, firstN: 3 });
+  expect(await join("b")).toEqual([200]);
+  expect(await world.rollBackFleet("edge")).toBe(false);
+  expect(await world.rollBackFleet("edge", 1)).toBe(false);
+  expect(await world.control("rollback", { on: good, isWhole: true })).toMatchObject({ code: "control_conflict" });
+  await push({ ...NEW, batch: 102 });
+  expect(world.newest).toMatchObject({ n: 3, state: "succeeded" });
+  expect(await world.rollBackFleet("edge", 0)).toBe(true);
+  expect(count({ batch: 200 })).toBe(1);
+});
+
+test("hosts that already wait get the new configuration, even if the planner has missed the deletion", async () => {
+  await push(BAD);
+  const host = await world.join({ site: "b" });
+  await applySnapshot(database.pool, "d".repeat(40), objectsOf({ fleets: [LAB], inventory: {} }));
+  await push(NEW);
+  expect(world.receipts.filter((it) => it.host === host)).toMatchObject([{ config: { batch: 200 } }]);
+  expect(world.newest).toMatchObject({ n: 2, state: "superseded" });
+});
+
+test("the deleted fleet's aborted version does not block a first install", async () => {
+  await push({ ...BAD, version: "0.162.0" });
+  await accept("abort");
+  await push();
+  await push({ ...NEW, version: "0.162.0" });
+  expect(await world.enroll("b")).toMatchObject({ version: "0.162.0", config: { batch: 200 } });
+});
+
+test("retired hosts that the selector still matches do not make it the same fleet", async () => {
+  await world.setConnected(world.hosts, false);
+  await push();
+  await push({ ...OLD, batch: 200 });
+  expect(await join("a")).toEqual([200]);
+});
+
+test.each([true, false])(
+  "a reverted deletion keeps the stop and the good state (connected: %s)",
+  async (isConnected) => {
+    await push(BAD);
+    await accept("abort");
+    await world.setConnected(world.hosts, isConnected);
+    await push();
+    await push(BAD);
+    expect(await join("a")).toEqual([101]);
+    await world.setConnected(world.hosts, true);
+    expect(count({ batch: 102 })).toBe(1);
+    expect(await world.rollBackFleet("edge")).toBe(true);
+    expect(count({ batch: 101 })).toBe(3);
+  },
+);
+
+test("a new fleet with the same selector does not release a stopped change", async () => {
+  await push(BAD);
+  await accept("abort");
+  for (const host of world.hostsOf("edge")) await world.delete(host);
+  await push();
+  await push({ ...BAD, sampling: 2 });
+  expect(await join("a")).toEqual([]);
+  expect(world.newest?.holds).toHaveProperty("earlier_stop");
+});
+
+test("the deleted fleet's hosts keep their stop", async () => {
+  await push(BAD);
+  await accept("abort");
+  await push();
+  await push(NEW);
+  await push(NEW, { ...OLD, fleet: "rim", batch: 102 });
+  expect(world.newestOf("rim")?.state).toBe("paused");
+  expect(count({ batch: 102 })).toBe(1);
+});
