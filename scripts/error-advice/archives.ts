@@ -61,7 +61,11 @@ export const RELEASES = {
   },
   artifact_changed: {
     cause: "This release was seen before with different bytes.",
-    advice: "Find out who changed it. Publish new content as a new version.",
+    advice: "Find out who changed it and why. If it was intended, run `myrctl releases accept`.",
+  },
+  artifact_offered: {
+    cause: "Open offers name the archive's earlier checksum.",
+    advice: "Pause the rollouts of this release, and wait for their hosts in flight.",
   },
   artifact_unavailable: {
     cause: "Every depot that has the archive is unreachable.",

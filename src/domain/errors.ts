@@ -636,7 +636,15 @@ export const ERRORS = {
     status: 409,
     handling: "halt",
     tell: "operator",
-    says: (d: { asset: string }) => `${d.asset} was already verified with a different checksum; releases are immutable`,
+    says: (d: { asset: string; distribution: string; version: string; digests: string }) =>
+      `${d.asset} is validly signed, but was verified earlier with a different checksum; if its publisher has replaced it, an admin can run myrctl releases accept ${d.distribution} ${d.version} --sha256 ${d.digests} --reason TEXT`,
+  },
+  artifact_offered: {
+    status: 409,
+    handling: "wait",
+    tell: "caller",
+    says: (d: { asset: string; offers: number }) =>
+      `${d.asset} cannot be replaced while hosts are installing it (open offers: ${d.offers}); pause their rollouts, and try again when they have finished`,
   },
   artifact_unavailable: {
     status: 503,

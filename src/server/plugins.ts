@@ -35,6 +35,15 @@ import { createPreview } from "./preview.ts";
 import type { DepotTokens } from "../depot/client.ts";
 import { followDepotTokens, secretOf } from "./secrets.ts";
 import { sampleRoutes } from "../api/routes/fleet/samples.ts";
+import { startFetch } from "../activities/start-workflows.ts";
+import { republishedRoutes } from "../api/routes/artifact/republished.ts";
+import type { ArtifactRef } from "../domain/artifact/asset.ts";
+
+const START_WITHIN_MS = 5_000;
+const createFetchStarter =
+  ({ client }: Pick<Shared, "client">) =>
+  (ref: ArtifactRef): Promise<void> =>
+    client.withDeadline(Date.now() + START_WITHIN_MS, () => startFetch(client, ref));
 
 export async function createPlugins(
   settings: ServerSettings,
@@ -85,6 +94,7 @@ export async function createPlugins(
         depotClient: (address) => nodes.of(address),
       }),
       releaseRoutes({ pool, now, refresh: createRefresh(client, log) }),
+      republishedRoutes({ pool, now, startFetch: createFetchStarter(shared) }),
       distributionRoutes(artifacts.distributions),
       uploads(artifacts, shared, log),
     ],

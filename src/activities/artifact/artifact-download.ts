@@ -11,6 +11,7 @@ import { verifyRelease } from "../../verify/verify-release.ts";
 import type { ArtifactSource } from "./artifact-source.ts";
 import type { Downloaded, Staging } from "./artifact-staging.ts";
 import { mirrorOf, type SecretReader } from "./mirror-credentials.ts";
+import { noteRepublished } from "../../store/artifact/republished.ts";
 
 export type ArtifactDeps = {
   pool: Pool;
@@ -51,11 +52,18 @@ export async function downloadVerified(
   const bundle = await small(source, row, ".sigstore.json", MAX_BUNDLE_BYTES, early);
   const want = parseChecksum(checksum);
   if (want === undefined) throw failure("checksum_malformed", { asset: row.fileName });
-  if (row.verification !== null && row.sha256 !== null && row.sha256 !== want)
-    throw failure("artifact_changed", { asset: row.fileName });
   await announce?.({ checksum, bundle });
   // The signature covers only the digest, so a bad signature can also be rejected before the download.
   const proved = await verifyRelease(distribution, { sha256: want, bundle, version: row.version });
+  if (row.verification !== null && row.sha256 !== null && row.sha256 !== want) {
+    await noteRepublished(deps.pool, row, { sha256: want, checksum, bundle, verification: proved, isUpload: false });
+    throw failure("artifact_changed", {
+      asset: row.fileName,
+      distribution: row.distribution,
+      version: row.version,
+      digests: want,
+    });
+  }
   const downloaded = await staging.download(row.id, row.sourceUrl, source, progress, signal);
   if (downloaded === undefined) throw incomplete(row.fileName, "the archive");
   const { sha256, sizeBytes } = downloaded;

@@ -83,6 +83,7 @@ export const ACCESS = {
   "PUT /uploads/{id}/{file}": "admin",
   "POST /uploads/{id}/finish": "admin",
   "DELETE /releases/{distribution}/{version}": "admin",
+  "POST /releases/{distribution}/{version}/accept": "admin",
   "POST /releases/{distribution}/{version}/revoke": "admin",
   "POST /releases/{distribution}/{version}/unrevoke": "admin",
   "POST /releases/{distribution}/{version}/pin": "operator",

@@ -46,3 +46,22 @@ export const releaseDeleted = z.object({
   changed: z.boolean(),
   archives: z.int().describe("Number of archives that depots remove after their grace period."),
 });
+export const acceptBody = z.strictObject({
+  sha256: z
+    .array(z.string().regex(/^[0-9a-f]{64}$/, "must be a SHA-256 in lower-case hexadecimal"))
+    .min(1)
+    .max(32)
+    .describe("The new digests, as the error `artifact_changed` names them."),
+  reason: reason.optional(),
+});
+export const releaseAccepted = z.object({
+  distribution: z.string(),
+  version: z.string(),
+  changed: z.boolean(),
+  fileNames: z.array(z.string()),
+  fetch: z
+    .enum(["started", "not_started", "none"])
+    .describe(
+      "`not_started`: Temporal did not answer, so repeat the request. `none`: the archives are stored, or must be uploaded again.",
+    ),
+});

@@ -12,7 +12,7 @@ const PINNING: readonly UserKind[] = ["pin", "installed", "before", "offer", "ro
 
 /**
  * `held`: desired digests of releases in use. `released`: digests that were once verified and are no longer desired.
- * They were dropped deliberately, by the only code path that checks whether a release is in use.
+ * They were dropped deliberately, after a check that their release is not in use, or for a republished archive.
  */
 export async function readDepotPins(db: Db): Promise<Pins> {
   const users = await usersOfAll(db);
@@ -22,9 +22,10 @@ export async function readDepotPins(db: Db): Promise<Pins> {
   const { rows } = await db.query<Pins>(
     `select coalesce((select array_agg(distinct encode(sha256, 'hex')) from artifacts
          where wanted and distribution || ' ' || version = any($1)), '{}') as held,
-       coalesce((select array_agg(distinct encode(a.sha256, 'hex')) from artifacts a
-         where not a.wanted and a.verification is not null and a.sha256 is not null
-           and not exists (select from artifacts o where o.wanted and o.sha256 = a.sha256)), '{}') as released`,
+       coalesce((select array_agg(distinct encode(a.sha256, 'hex')) from (
+           select sha256 from artifacts where not wanted and verification is not null and sha256 is not null
+           union all select unnest(replaced_sha256) from artifacts) a
+         where not exists (select from artifacts o where o.wanted and o.sha256 = a.sha256)), '{}') as released`,
     [inUse],
   );
   const { held, released } = rows[0] ?? { held: [], released: [] };

@@ -54,8 +54,7 @@ export async function touchUpload(db: Db, id: string, now: Date): Promise<Upload
 }
 
 /**
- * The names of the release's previously verified archives whose digest differs from that in `files`. Releases are
- * immutable.
+ * The names of the release's previously verified archives whose digest differs from that in `files`.
  */
 export async function changedFiles(
   db: Db,

@@ -6,6 +6,9 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { readWantedSet } from "../../../src/store/depot/depots.ts";
 import { createArtifactWorld, type ArtifactWorld } from "../../support/worlds/artifact-world.ts";
+import { removeFromDesiredSet } from "../../../src/store/artifact/desired-set.ts";
+import { acceptRepublished } from "../../../src/store/artifact/republished.ts";
+import { transaction } from "../../../src/store/database.ts";
 
 let world: ArtifactWorld;
 let mirror: Server;
@@ -103,4 +106,25 @@ test("identical archives for two platforms are stored once on the depots", async
   const set = await readWantedSet(world.pool);
   expect(set.artifacts).toHaveLength(digests + 1);
   expect(set.generation).toBeGreaterThanOrEqual(generation);
+});
+
+test("a republished archive is fetched once it is accepted, which needs a valid signature", async () => {
+  const ref = await world.publish("0.170.0");
+  const digest = async () => (await readFile(`${file(ref.version)}.sha256`, "utf8")).trim();
+  const accept = () =>
+    transaction(world.pool, async (tx) =>
+      acceptRepublished(tx, ref, [await digest()], { at: "", by: "ada", reason: "rebuilt" }, new Date()),
+    );
+  await world.fetch(ref);
+  await transaction(world.pool, (tx) => removeFromDesiredSet(tx, ref, "retention"));
+  await world.publish("0.171.0");
+  for (const end of ["", ".sha256", ".sigstore.json"])
+    await cp(`${file("0.171.0")}${end}`, `${file(ref.version)}${end}`);
+  expect(await world.fetch(ref)).toMatchObject({ code: "identity_version_mismatch" });
+  await expect(accept()).rejects.toMatchObject({ code: "not_found" });
+  await world.publish(ref.version);
+  expect(await world.fetch(ref)).toMatchObject({ code: "artifact_changed" });
+  expect(await accept()).toMatchObject({ changed: true, toFetch: [ref] });
+  expect(await world.fetch(ref)).toMatchObject({ state: "verified" });
+  expect(JSON.stringify(await readWantedSet(world.pool))).toContain(await digest());
 });

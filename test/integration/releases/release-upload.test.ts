@@ -16,6 +16,7 @@ import {
   type UploadWorld,
 } from "../../support/worlds/uploads.ts";
 import { mentioning } from "../../support/mentioning.ts";
+import { readDepotPins } from "../../../src/store/artifact/depot-pins.ts";
 
 let world: UploadWorld;
 beforeAll(async () => {
@@ -376,3 +377,41 @@ describe("an upload is refused with its cause before any byte is sent", () => {
 async function* chunks(...parts: Buffer[]): AsyncGenerator<Uint8Array> {
   yield* parts;
 }
+
+test("the command in the refusal lets an admin accept republished archives, once no offer names the earlier ones", async () => {
+  const platforms = ["linux_amd64", "linux_arm64"];
+  const [first, second] = [
+    await world.publish("0.162.0", { platforms }),
+    await world.publish("0.162.0", { platforms }),
+  ];
+  const digestsOf = (folder: string) => Promise.all(platforms.map((it) => sha256(archive(folder, "0.162.0", it))));
+  const [old, digests] = [await digestsOf(first), await digestsOf(second)];
+  const upload = (folder: string) => world.myrctl(["artifacts", "upload", folder]);
+  const accept = ["releases", "accept", "otelcol-contrib", "0.162.0", "--sha256", ...digests, "--reason", "TEXT"];
+  await upload(first);
+  expect(await world.myrctl(accept)).toMatchObject({ code: 1, err: mentioning("not_found") });
+  expect((await upload(second)).err).toContain(`myrctl ${accept.join(" ")}`);
+  expect(await world.myrctl(accept, { role: "operator" })).toMatchObject({ code: 1 });
+  await world.pool.query(
+    `insert into offers (host, recipient, kind, direction, fleet, n, artifact)
+     select gen_random_uuid(), gen_random_uuid(), 'package', 'forward', 'edge', 1, id from artifacts where arch = 'arm64'`,
+  );
+  expect(await world.myrctl(accept)).toMatchObject({ code: 1, err: mentioning("artifact_offered") });
+  expect(await artifacts()).toMatchObject(old.map((it) => ({ sha256: it, wanted: true })));
+  await world.pool.query("delete from offers");
+  const before = await generation();
+  expect(await world.myrctl(accept)).toMatchObject({ code: 0 });
+  expect(await generation()).toBe(before + 1);
+  expect(await upload(second)).toMatchObject({ code: 0 });
+  expect(await world.myrctl(accept)).toMatchObject({ code: 0 });
+  expect(await artifacts()).toMatchObject(digests.map((it) => ({ sha256: it, state: "verified", wanted: true })));
+  expect((await readDepotPins(world.pool)).released).toEqual(old.toSorted());
+  expect(await upload(first)).toMatchObject({ code: 1, err: mentioning("artifact_changed") });
+  const audit = await world.pool.query(
+    "select detail from audit where action = 'release.accept' and detail->>'changed' = 'true'",
+  );
+  const files: unknown = expect.arrayContaining([
+    expect.objectContaining({ previousSha256: old[0], sha256: digests[0] }),
+  ]);
+  expect(audit.rows).toMatchObject([{ detail: { reason: "TEXT", files } }]);
+});

@@ -22,6 +22,7 @@ import type { Pool } from "../../../src/store/database.ts";
 import { createListener, type Listener } from "../../../src/store/listen.ts";
 import { noteWorker } from "../../../src/store/workers.ts";
 import { createTestApi, type TestApi } from "./api.ts";
+import { republishedRoutes } from "../../../src/api/routes/artifact/republished.ts";
 
 export const HOLDER = "host-a";
 
@@ -74,6 +75,7 @@ export async function createUploadWorld(): Promise<UploadWorld> {
       const poke = async (cause: string): Promise<void> => void poked.push(cause);
       return [
         uploadRoutes({ pool, now, staging: store, signing, minCopies: 3, poke, log: { warn: () => undefined } }),
+        republishedRoutes({ pool, now, startFetch: async () => undefined }),
         releaseRoutes({ pool, now, refresh: async () => true }),
       ];
     },

@@ -14,6 +14,7 @@ import * as rows from "../../../store/artifact/uploads.ts";
 import { livingWorkers } from "../../../store/workers.ts";
 import { isAnswering } from "../../views/show-depot.ts";
 import { verifyRelease } from "../../../verify/verify-release.ts";
+import { noteRepublished } from "../../../store/artifact/republished.ts";
 
 /** The operations that uploads need on the staging folder, which this host's worker sets up. */
 export type StagingPort = {
@@ -103,9 +104,20 @@ async function judge(
     });
     proved.push({ ...file, verification });
   }
-  const [changed] = await rows.changedFiles(pool, { distribution, version }, described);
-  if (changed !== undefined) throw failure("artifact_changed", { asset: changed });
-  return { id: rows.uploadId({ distribution, version }, described), distribution, version, files: proved };
+  const upload = { id: rows.uploadId({ distribution, version }, described), distribution, version, files: proved };
+  await refuseChanged(pool, upload);
+  return upload;
+}
+
+/** Refuses other bytes for a verified archive, and records them, so that an admin can accept them. */
+async function refuseChanged(pool: Pool, { distribution, version, files }: rows.Upload): Promise<void> {
+  const names = await rows.changedFiles(pool, { distribution, version }, files);
+  if (names[0] === undefined) return;
+  const changed = files.filter(({ fileName }) => names.includes(fileName));
+  for (const file of changed)
+    await noteRepublished(pool, { ...file, distribution, version }, { ...file, isUpload: true });
+  const digests = changed.map(({ sha256 }) => sha256).join(" ");
+  throw failure("artifact_changed", { asset: names[0], distribution, version, digests });
 }
 
 const standing = ({ staging }: UploadDeps, upload: rows.Upload, holder: string): Promise<Opened["files"]> =>
@@ -167,10 +179,9 @@ export async function finish(deps: UploadDeps, id: string, by: string): Promise<
   if (upload === undefined) throw failure("not_found", { what: `upload ${id}` });
   const { distribution, version, files } = upload;
   const living = new Set((await livingWorkers(deps.pool)).map(({ holder }) => holder));
+  // a removed release keeps its checksums; check again, because another upload may have finished first
+  await refuseChanged(deps.pool, upload);
   const finished = await transaction(deps.pool, async (tx) => {
-    // a removed release keeps its checksums; check again, because another upload may have finished first
-    const [changed] = await rows.changedFiles(tx, upload, files);
-    if (changed !== undefined) throw failure("artifact_changed", { asset: changed });
     const staged = await rows.stagingOf(
       tx,
       files.map(({ sha256 }) => sha256),
