@@ -16,7 +16,7 @@ const VIEWS = await keysOf("store/agent/agent-list.ts", "GROUPS");
 
 /** Values for expressions that depend on run-time data. Give one for each form that the text can take. */
 const EXAMPLES: Examples = {
-  "store/dump.ts": { table: [{ name: "agents" }] },
+  "store/dump.ts": { table: [{ name: "agents", columns: ["uid"] }] },
   "store/listen.ts": { channel: ["example"] },
   "store/auth/tokens.ts": { kind: await keysOf("store/auth/tokens.ts", "TABLES") },
   "store/rollout/rollouts.ts": { lock: ["update", "share"] },
@@ -34,9 +34,9 @@ const EXAMPLES: Examples = {
 /** Uses of `query` that have no text of their own. */
 const EXEMPT: string[] = [
   // Sends COPY for the tables in the catalog. standalone-backup.test.ts runs that on all of them.
-  "src/store/dump.ts needs EXAMPLES: no caller, loop element or example gives the text",
+  "src/store/dump.ts needs EXAMPLES: rows = copy.to(`copy ${targetOf(table)} to stdout`) is only known at run time",
   // Sends the migration files, which have built the schema under test.
-  "src/store/migrate.ts needs EXAMPLES: no caller, loop element or example gives the text",
+  "src/store/migrate.ts needs EXAMPLES: restoring is only known at run time",
   // Passes on the statements of all other calls.
   "src/store/preparing-client.ts needs EXAMPLES: client.query is not called directly",
 ];
