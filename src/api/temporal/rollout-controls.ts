@@ -4,6 +4,8 @@
  * workflow.
  */
 import {
+  isGrpcCancelledError,
+  isGrpcDeadlineError,
   isGrpcServiceError,
   WorkflowExecutionAlreadyStartedError,
   WorkflowNotFoundError,
@@ -117,7 +119,7 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
  * repeated request does not reach Temporal at all.
  */
 async function unlessStalled(deps: ControlDeps, call: ControlCall, result: ControlResult): Promise<ControlResult> {
-  if (result.status === 200 && (await canRun(deps))) return result;
+  if (result.status === 200 && (await canRun(deps)) && !(await isSilent(deps, call))) return result;
   const row = await readRollout(deps.pool, call.fleet, call.n);
   if (row === undefined || isFinalState(row.state)) return result;
   const more =
@@ -139,6 +141,20 @@ async function canRun({ temporal, deadlineMs = DEADLINE_MS }: ControlDeps): Prom
     await new Promise((resolve) => setTimeout(resolve, START_AGAIN_MS));
   }
   return temporal.reachable(Math.max(QUERY_MS, untilMs - Date.now()));
+}
+
+/** A worker that has just begun to hang still counts as available, but answers no query. */
+async function isSilent(
+  { client, temporal, deadlineMs = DEADLINE_MS }: ControlDeps,
+  call: ControlCall,
+): Promise<boolean> {
+  if (temporal === undefined) return false;
+  return client
+    .withDeadline(Date.now() + deadlineMs, () => client.workflow.getHandle(workflowIdOf(call)).query(progress))
+    .then(
+      () => false,
+      (error: unknown) => isGrpcDeadlineError(error) || isGrpcCancelledError(error),
+    );
 }
 
 /** Checks the control against the stored rollout before contacting the workflow. Refusals are audited. */

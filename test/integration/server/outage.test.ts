@@ -1,4 +1,4 @@
-/** Real programs, first without a worker and then with a Temporal that hangs. */
+/** Real programs, with a worker that hangs, with none, and with a Temporal that hangs. */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -72,10 +72,12 @@ test(
     const commit = await push("0.161.0");
     await poll(states).toEqual(["succeeded"]);
 
-    await worker.stop();
-    await poll(readiness).toMatchObject({ degraded: true, temporal: true, noWorker: true });
     const waits = { code: 3, out: expect.stringContaining("Temporal") as string };
+    worker.signal("SIGSTOP");
     expect(await run("rollback demo --reason bad")).toMatchObject(waits);
+    worker.signal("SIGKILL");
+    await poll(readiness).toMatchObject({ degraded: true, temporal: true, noWorker: true });
+    expect(await run("rollback demo/1 --reason bad")).toMatchObject(waits);
     expect((await run("gitops sync")).out).toContain("worker");
 
     it.signalTemporal("SIGSTOP");
