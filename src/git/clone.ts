@@ -1,51 +1,73 @@
 /**
- * A process's private bare clone. It is created under a temporary name and renamed when complete. Stale locks are
- * removed, and a corrupt clone is deleted and recreated at the next poll.
+ * A process's private bare clone. It is created under a temporary name and renamed when complete. No process
+ * reuses the clone of an earlier one, so a crash cannot leave a damaged clone in use.
  */
-import { mkdir, readdir, rename, rm, stat, utimes } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, rename, rm, stat, utimes } from "node:fs/promises";
 import { explainGitFailure } from "../domain/gitops/git-failure.ts";
 import { gitAccess } from "./environment.ts";
 import { cloneFolderOf, removeAbandoned, type CloneFolder } from "./clone-folder.ts";
+import { isIntact, isOvergrown, removeLeftovers, repack, sizeOf } from "./clone-upkeep.ts";
 import { fetchRefs } from "./fetch.ts";
 import { GitFailed, runGit } from "./process.ts";
 import type { GitRemoteSettings } from "./settings.ts";
 
 /** The ref under which the clone stores the fetched branch head. */
 export const HEAD_REF = "refs/myriarch/head";
-/** Each shallow fetch adds a pack. Above this number, the clone is repacked. */
-const MAX_PACKS = 50;
 export type Clone = {
   folder: string;
   /** Fetches the remote branch's head into the clone. Throws GitFailed. */
   fetch(signal?: AbortSignal): Promise<void>;
+  /** Fetches `depth` commits of the branch. They stay at least until the head changes. */
+  deepen(depth: number, signal?: AbortSignal): Promise<void>;
   exists(): Promise<boolean>;
-  drop(): Promise<void>;
+  /** Runs `work`. If it fails and the clone may be the cause, deletes the clone and runs it once more. */
+  repairing<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
 };
 
 export function openClone(settings: GitRemoteSettings): Clone {
   const own = cloneFolderOf(settings.cloneDir, settings.url);
-  const { folder } = own;
+  const [{ folder }, { timeoutMs }] = [own, settings];
   const exists = (): Promise<boolean> => isThere(folder);
   const drop = (): Promise<void> => rm(folder, { recursive: true, force: true });
+  let compactBytes = 0;
+  /** The last error after which the clone was intact. An outage repeats its error, and a check reads every object. */
+  let harmless: string | undefined;
+  const fetch = async (signal?: AbortSignal): Promise<void> => {
+    if (await exists()) {
+      const before = await sizeOf(folder);
+      await fetchInto(folder, settings, 1, signal);
+      await markInUse(folder);
+      const after = await sizeOf(folder);
+      // Without a new head, the ancestors that `deepen` fetched may still be needed.
+      if (after.packs === before.packs || !isOvergrown(after, compactBytes)) return;
+      await removeAbandoned(settings.cloneDir, Date.now());
+      if (!(await repack(folder, { timeoutMs, signal }))) await drop();
+    }
+    if (!(await exists())) await cloneAfresh(own, settings, signal);
+    compactBytes = (await sizeOf(folder)).bytes;
+  };
+  const isAtFault = async (error: unknown, signal?: AbortSignal): Promise<boolean> => {
+    if (!(error instanceof GitFailed) || error instanceof CloneSuspect) return true;
+    // Git reports some kinds of damage in the same words as a fault of the remote.
+    if (error.message !== harmless && !(await isIntact(folder, { timeoutMs, signal }))) return true;
+    harmless = error.message;
+    return false;
+  };
   return {
     folder,
     exists,
-    drop,
-    fetch: async (signal) => {
-      if (!(await exists())) return cloneAfresh(own, settings, signal);
-      await removeLocks(folder);
-      await fetchInto(folder, settings, signal).catch(async (error: unknown) => {
-        if (signal?.aborted !== true && isCloneAtFault(error)) await drop();
-        throw explained(error);
-      });
-      await markInUse(folder);
-      // If repacking fails, clone again.
-      if (!(await packIfMany(folder, settings, signal))) {
+    fetch,
+    deepen: async (depth, signal) => {
+      if (!(await exists())) await fetch(signal);
+      await fetchInto(folder, settings, depth, signal);
+    },
+    repairing: async (work, signal) => {
+      const existed = await exists();
+      return work().catch(async (error: unknown) => {
+        if (!existed || signal?.aborted === true || !(await isAtFault(error, signal))) throw error;
         await drop();
-        await cloneAfresh(own, settings, signal);
-      }
-      return undefined;
+        return work();
+      });
     },
   };
 }
@@ -58,9 +80,7 @@ async function cloneAfresh({ folder, part }: CloneFolder, settings: GitRemoteSet
     await rm(part, { recursive: true, force: true });
     const { env } = await gitAccess(settings);
     await runGit(["init", "--quiet", "--bare", "--template=", part], { cwd: cloneDir, env, timeoutMs, signal });
-    await fetchInto(part, settings, signal).catch((error: unknown) => {
-      throw explained(error);
-    });
+    await fetchInto(part, settings, 1, signal);
     await rm(folder, { recursive: true, force: true });
     await rename(part, folder);
   } finally {
@@ -68,16 +88,15 @@ async function cloneAfresh({ folder, part }: CloneFolder, settings: GitRemoteSet
   }
 }
 
-/** Deleting the clone also frees a full disk. An unknown error may be the clone's fault, and a new clone is cheap. */
-const isCloneAtFault = (error: unknown): boolean =>
-  error instanceof GitFailed && (CLONE_AT_FAULT.test(error.message) || explainGitFailure(error.message) === undefined);
-const CLONE_AT_FAULT =
-  /fatal: not a git repository|bad object|corrupt|loose object|unable to read|bad config|bad shallow|no space left|quota exceeded/i;
+/** A failed fetch that a new clone may fix: the error is unknown, or deleting the clone frees a full disk. */
+class CloneSuspect extends GitFailed {}
 
-const explained = (error: unknown): unknown =>
-  error instanceof GitFailed
-    ? new GitFailed(explainGitFailure(error.message) ?? error.message, { cause: error })
-    : error;
+function explained(error: unknown): unknown {
+  if (!(error instanceof GitFailed)) return error;
+  const advice = explainGitFailure(error.message);
+  const isSuspect = advice === undefined || /no space left|quota exceeded/i.test(error.message);
+  return new (isSuspect ? CloneSuspect : GitFailed)(advice ?? error.message, { cause: error });
+}
 
 /** Touches the folder, so that other processes do not consider it abandoned when a fetch changed nothing. */
 async function markInUse(folder: string): Promise<void> {
@@ -85,29 +104,13 @@ async function markInUse(folder: string): Promise<void> {
   await utimes(folder, now, now);
 }
 
-const fetchInto = (cwd: string, settings: GitRemoteSettings, signal?: AbortSignal): Promise<void> =>
-  fetchRefs(cwd, settings, { refspecs: [`+refs/heads/${settings.branch}:${HEAD_REF}`], shallow: true, signal });
-
-/** Returns false if repacking failed. */
-async function packIfMany(folder: string, settings: GitRemoteSettings, signal?: AbortSignal): Promise<boolean> {
-  const packs = (await readdir(join(folder, "objects", "pack"))).filter((name) => name.endsWith(".pack"));
-  if (packs.length <= MAX_PACKS) return true;
-  const { env, config } = await gitAccess(settings);
-  const args = [...config, "gc", "--quiet", "--prune=now"];
-  return runGit(args, { cwd: folder, env, timeoutMs: settings.timeoutMs, signal }).then(
-    () => true,
-    (error: unknown) => {
-      if (!(error instanceof GitFailed) || signal?.aborted === true) throw error;
-      return false;
-    },
-  );
-}
-
-/** None of our git processes is running, so every lock is stale. */
-async function removeLocks(folder: string): Promise<void> {
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    if (entry.isFile() && entry.name.endsWith(".lock")) await rm(join(entry.parentPath, entry.name), { force: true });
-  }
+async function fetchInto(cwd: string, settings: GitRemoteSettings, depth: number, signal?: AbortSignal): Promise<void> {
+  const refspecs = [`+refs/heads/${settings.branch}:${HEAD_REF}`];
+  await removeLeftovers(cwd);
+  await fetchRefs(cwd, settings, { refspecs, shallow: true, depth, signal }).catch(async (error: unknown) => {
+    await removeLeftovers(cwd);
+    throw explained(error);
+  });
 }
 
 const isThere = (path: string): Promise<boolean> =>

@@ -51,6 +51,8 @@ export async function gitAccess({ url, timeoutMs, credentials }: GitPeer): Promi
       "core.hooksPath=/dev/null",
       "gc.auto=0",
       "maintenance.auto=false",
+      // one pack per fetch, so that an interrupted fetch leaves only a temporary file
+      "fetch.unpackLimit=1",
       "credential.helper=",
       // if this worker dies, a git that waits for a silent server still exits
       "http.lowSpeedLimit=1",

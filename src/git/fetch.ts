@@ -15,13 +15,14 @@ export type GitFetch = {
   signal?: AbortSignal | undefined;
 };
 
-/** Fetches into the repository at `cwd`. Throws GitFailed, with no secret in its message or cause. */
+/** Fetches into the bare repository at `cwd`. Throws GitFailed, with no secret in its message or cause. */
 export async function fetchRefs(cwd: string, peer: GitPeer, fetch: GitFetch): Promise<void> {
   const { refspecs, shallow, signal } = fetch;
   const { env, config, secrets } = await gitAccess(peer);
   const depth = shallow ? [`--depth=${fetch.depth ?? 1}`] : [];
   const options = ["--quiet", "--no-tags", "--no-write-fetch-head", "--no-recurse-submodules", ...depth];
-  const args = [...config, "fetch", ...options, "--", peer.url, ...refspecs];
+  // Without --git-dir, git would pass over a damaged repository, and fetch into one in a parent folder.
+  const args = ["--git-dir=.", ...config, "fetch", ...options, "--", peer.url, ...refspecs];
   await runGit(args, { cwd, env, timeoutMs: peer.timeoutMs, signal }).catch((error: unknown) => {
     if (!(error instanceof GitFailed)) throw error;
     if (isAccessDenied(error.message)) peer.credentials?.forgetToken?.();

@@ -1,4 +1,6 @@
-import { existsSync, readdirSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { chmod, mkdir, readFile, symlink, truncate, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import { hostname, tmpdir } from "node:os";
@@ -27,6 +29,11 @@ const cloneFolder = (): string => {
   const [name = ""] = readdirSync(join(repository.folder, "clones")).filter((it) => it.endsWith(".git"));
   return join(repository.folder, "clones", name);
 };
+const filesIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? join(entry.parentPath, entry.name) : [],
+  );
+const noise = (bytes: number): string => randomBytes(bytes).toString("base64");
 const names = async (from: GitRemote, commit: string): Promise<string[]> =>
   (await from.readRevision(commit, DEFAULT_LIMITS)).map(
     ({ path, mode, bytes }) => `${mode} ${path}${bytes === undefined ? "" : " read"}`,
@@ -94,21 +101,85 @@ describe("with a repository", () => {
     expect((await from.fetchHead()).commit).toBe(second);
   });
 
-  test("a truncated or emptied clone is recreated at the next poll", async () => {
-    const commit = await repository.push("one", { "a.yaml": "a: 1\n" });
+  test.each(["HEAD", "config", "shallow", "refs/myriarch/head", ".pack", ".idx"])(
+    "an emptied or truncated %s fails no sync, with or without a new commit",
+    async (name) => {
+      const text = `# ${noise(3_000)}\n`;
+      let commit = await repository.push("one", { "a.yaml": text });
+      const from = remote();
+      await from.fetchHead();
+      for (const [share, isNew] of [
+        [0, false],
+        [0, true],
+        [0.5, false],
+        [0.5, true],
+      ] as const) {
+        const files = filesIn(cloneFolder()).filter((path) => path.endsWith(name));
+        expect(files).not.toEqual([]);
+        for (const path of files) {
+          await chmod(path, 0o600); // Git makes its objects read-only
+          await truncate(path, Math.floor(statSync(path).size * share));
+        }
+        if (isNew) commit = await repository.push("next", { "a.yaml": `${text}a: ${share}\n` });
+        expect((await from.fetchHead()).commit).toBe(commit);
+        expect(await names(from, commit)).toEqual(["100644 a.yaml read"]);
+      }
+    },
+  );
+
+  test("a damaged clone inside another repository fetches nothing into that one", async () => {
+    await repository.push("one", { "a.yaml": "a: 1\n" });
+    await repository.git("init", "-q", repository.folder);
+    const outer = filesIn(join(repository.folder, ".git"));
     const from = remote();
     await from.fetchHead();
     await writeFile(join(cloneFolder(), "HEAD"), "");
-    await expect(from.fetchHead()).rejects.toMatchObject({ code: "sync_failed" });
-    expect((await from.fetchHead()).commit).toBe(commit);
-    for (const pack of readdirSync(join(cloneFolder(), "objects"), { recursive: true }) as string[]) {
-      const path = join(cloneFolder(), "objects", pack);
-      if (!/\.(pack|idx)$|\/[0-9a-f]{38}$/.test(path)) continue;
-      await chmod(path, 0o600); // Git makes its objects read-only
-      await truncate(path, 8);
+    await from.fetchHead();
+    expect(filesIn(join(repository.folder, ".git"))).toEqual(outer);
+  });
+
+  test("edits of a large file outside gitops.path keep the clone below twice one commit, plus 1 MiB", async () => {
+    const from = remote({ path: "deploy" });
+    for (let edit = 0; edit < 8; edit += 1) {
+      const commit = await repository.push("edit", { "deploy/a.yaml": "a: 1\n", large: noise(400_000) });
+      expect((await from.fetchHead()).commit).toBe(commit);
+      const bytes = filesIn(cloneFolder()).reduce((sum, path) => sum + statSync(path).size, 0);
+      expect(bytes).toBeLessThan(2 * 420_000 + 1024 ** 2);
     }
-    await expect(from.readRevision(commit, DEFAULT_LIMITS)).rejects.toMatchObject({ code: "sync_failed" });
-    expect(await names(from, commit)).toEqual(["100644 a.yaml read"]);
+  });
+
+  test("polls without a new commit add no file, and keep the ancestors that were fetched", async () => {
+    for (let edit = 0; edit < 2; edit += 1) await repository.push("edit", { "a.yaml": edit ? "" : noise(1_200_000) });
+    const from = remote();
+    await from.readHistory((await from.fetchHead()).commit, 20);
+    const files = filesIn(join(cloneFolder(), "objects"));
+    await from.fetchHead();
+    await from.fetchHead();
+    expect(filesIn(join(cloneFolder(), "objects"))).toEqual(files);
+  });
+
+  test("a fetch that is killed in the middle of a pack leaves no part of it", async () => {
+    const stalling = createServer((socket) => {
+      const daemon = spawn("git", ["daemon", "--inetd", "--export-all", `--base-path=${repository.bare}`]);
+      closing.push(() => daemon.stdin.end());
+      socket.on("error", () => undefined).pipe(daemon.stdin.on("error", () => undefined));
+      daemon.stdout.on("data", (chunk: Buffer) => socket.bytesWritten < 200_000 && socket.write(chunk));
+      daemon.on("close", () => socket.bytesWritten < 200_000 && socket.end());
+    });
+    await new Promise<void>((resolve) => stalling.listen(0, "127.0.0.1", resolve));
+    closing.push(() => stalling.close());
+    await repository.push("one", { "a.yaml": "a: 1\n" });
+    const from = remote({ url: `git://127.0.0.1:${(stalling.address() as { port: number }).port}/` });
+    await from.fetchHead();
+    const files = filesIn(cloneFolder());
+    await repository.push("many", Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`f${i}`, noise(5_000)])));
+    // A timeout kills git in the same way.
+    const abort = new AbortController();
+    const fetching = from.fetchHead(abort.signal);
+    await expect.poll(() => filesIn(cloneFolder()).some((path) => path.includes("tmp_pack"))).toBe(true);
+    abort.abort();
+    await expect(fetching).rejects.toMatchObject({ code: "sync_failed" });
+    expect(filesIn(cloneFolder())).toEqual(files);
   });
 
   test("a clone that was interrupted leaves nothing behind", async () => {

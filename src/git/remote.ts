@@ -5,8 +5,8 @@
 import { failure, isFailure, type Failure } from "../domain/errors.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
 import { validateBranch, validateGitPath, validateGitUrl } from "../domain/gitops/remote-names.ts";
-import { HEAD_REF, openClone } from "./clone.ts";
-import { historyOf, type GitHistory } from "./history.ts";
+import { HEAD_REF, openClone, type Clone } from "./clone.ts";
+import { historyOf, type GitHistory, type InTurn } from "./history.ts";
 import { hasCommit, readFiles, readHead, type Head } from "./objects.ts";
 import { GitFailed } from "./process.ts";
 import type { GitRemoteSettings } from "./settings.ts";
@@ -31,42 +31,37 @@ export function createGitRemote(settings: GitRemoteSettings): GitRemote {
     if (problem !== undefined) throw failure("sync_failed", { message: `${what} ${problem}` });
   }
   const clone = openClone(settings);
-  const inTurn = oneAtATime();
+  const inTurn = oneAtATime(clone);
   const { timeoutMs, path } = settings;
-  /** Runs a read, and deletes the clone after an unexpected error, because the read may succeed in a fresh clone. */
-  const reading = <T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> =>
-    work().catch(async (error: unknown) => {
-      if (!(error instanceof GitFailed) && signal?.aborted !== true) await clone.drop();
-      throw error;
-    });
   return {
     ...historyOf(clone, settings, inTurn),
     fetchHead: (signal) =>
-      inTurn(async () => {
+      inTurn(signal, async () => {
         await clone.fetch(signal);
-        return reading(signal, () => readHead(clone.folder, HEAD_REF, { timeoutMs, signal }));
+        return readHead(clone.folder, HEAD_REF, { timeoutMs, signal });
       }),
     readRevision: (commit, limits, signal) =>
-      inTurn(async () => {
+      inTurn(signal, async () => {
         const has = async (): Promise<boolean> =>
-          (await clone.exists()) &&
-          (await reading(signal, () => hasCommit(clone.folder, commit, { timeoutMs, signal })));
+          (await clone.exists()) && (await hasCommit(clone.folder, commit, { timeoutMs, signal }));
         if (!(await has())) {
           await clone.fetch(signal);
           if (!(await has())) throw new GitFailed(`the commit ${commit} is no longer the head of ${settings.branch}`);
         }
-        return reading(signal, () => readFiles(clone.folder, commit, path, limits, { timeoutMs, signal }));
+        return readFiles(clone.folder, commit, path, limits, { timeoutMs, signal });
       }),
   };
 }
 
 /** Runs one git operation at a time in the clone, and reports every error as `sync_failed`. */
-function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
+function oneAtATime(clone: Clone): InTurn {
   let last: Promise<unknown> = Promise.resolve();
-  return (work) => {
-    const next = last.then(work).catch((error: unknown) => {
-      throw toFailure(error);
-    });
+  return (signal, work) => {
+    const next = last
+      .then(() => clone.repairing(work, signal))
+      .catch((error: unknown) => {
+        throw toFailure(error);
+      });
     last = next.catch(() => undefined);
     return next;
   };
