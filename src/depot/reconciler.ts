@@ -106,6 +106,21 @@ async function reconcileDisk(deps: Deps, disk: Disk, inTrashSince: Map<string, n
     await settleTrash(deps, disk, name, inTrashSince);
   for (const sha256 of artifactNames(await disk.run("list", (fs) => fs.list(disk.artifacts))))
     await trashUnwanted(deps, disk, sha256);
+  await limitQuarantine(deps, disk);
+}
+
+/** Keeps one corrupt copy of each desired artifact for inspection, so that a failing disk cannot fill itself. */
+async function limitQuarantine({ wanted }: Deps, disk: Disk): Promise<void> {
+  const kept = new Set<string>();
+  // An operator may have deleted the folder, which makes quarantining fail.
+  const names = await disk.run("list", (fs) => fs.makeFolder(disk.quarantine).then(() => fs.list(disk.quarantine)));
+  for (const name of names) {
+    const [[sha256], now] = [artifactNames(name.split(".", 1)), wanted()];
+    if (sha256 === undefined) continue;
+    if (kept.has(sha256) || (now?.mayDelete === true && !now.wants(sha256)))
+      await disk.run("remove", (fs) => fs.remove(join(disk.quarantine, name)));
+    kept.add(sha256);
+  }
 }
 
 /** Detects a disk that was replaced with an empty one while the depot was running. */

@@ -543,7 +543,8 @@ export const ERRORS = {
     status: 503,
     handling: "halt",
     tell: "operator",
-    says: (d: { path: string }) => `the artifact configuration at ${d.path} is unreadable; adopt or repair the depot`,
+    says: (d: { path: string }) =>
+      `the artifact configuration at ${d.path} is unreadable; if the depot's files belong to this installation, run myrctl depots adopt NODE --reason TEXT`,
   },
   depot_unwanted: {
     status: 400,

@@ -64,7 +64,7 @@ export async function downloadVerified(
       digests: want,
     });
   }
-  const downloaded = await staging.download(row.id, row.sourceUrl, source, progress, signal);
+  const downloaded = await staging.download(row.id, row.sourceUrl, source, progress, signal, want);
   if (downloaded === undefined) throw incomplete(row.fileName, "the archive");
   const { sha256, sizeBytes } = downloaded;
   if (sha256 !== want) {

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, truncate, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Pool } from "../../store/database.ts";
 import type { ArtifactSource } from "./artifact-source.ts";
 import { createStaging, type Staging } from "./artifact-staging.ts";
+import { claimStagingId } from "./artifact-upload.ts";
 
 const BYTES = randomBytes(100_000);
 const SHA256 = createHash("sha256").update(BYTES).digest("hex");
@@ -42,7 +43,7 @@ function source(...answers: Answer[]): ArtifactSource {
   };
 }
 const download = (from: ArtifactSource) =>
-  staging.download("id", "https://x/a", from, () => undefined, new AbortController().signal);
+  staging.download("id", "https://x/a", from, () => undefined, new AbortController().signal, SHA256);
 const code = (work: Promise<unknown>): Promise<string> =>
   work.then(
     () => "none",
@@ -65,6 +66,27 @@ describe("a download to staging", () => {
     expect(await download(from)).toMatchObject({ sha256: SHA256, sizeBytes: BYTES.length });
     expect(asked.map((resume) => resume?.offset)).toEqual([undefined, 40_000, 70_000]);
     expect(await partials()).toHaveLength(1);
+  });
+  test.each<[string, (path: string) => Promise<void>]>([
+    ["an empty file", (path) => truncate(path)],
+    ["a truncated file", (path) => truncate(path, 10)],
+    ["a file of zeros", (path) => writeFile(path, Buffer.alloc(40_000))],
+    ["empty metadata", (path) => truncate(`${path}.json`)],
+    ["truncated metadata", (path) => truncate(`${path}.json`, 10)],
+  ])("is correct after a power cut has left %s", async (_, damage) => {
+    const from = source({ cutAfter: 40_000, validator: "v1" }, { validator: "v1" });
+    await code(download(from));
+    await damage(join(folder, "partial", ...(await partials())));
+    expect(await download(from)).toMatchObject({ sha256: SHA256 });
+    expect(await partials()).toHaveLength(1);
+  });
+  test("is deleted once it is abandoned", async () => {
+    await code(download(source({ cutAfter: 40_000, validator: "v1" })));
+    await staging.prepare();
+    expect(await partials()).toHaveLength(1);
+    await utimes(join(folder, "partial", ...(await partials())), 0, 0);
+    await staging.prepare();
+    expect(await partials()).toEqual([]);
   });
   test.each<[string, Answer]>([
     ["whose content changed meanwhile", { validator: "v2" }],
@@ -133,4 +155,10 @@ describe("a real disk that rejects writes", () => {
       }
     },
   );
+});
+
+test.each([0, 10])("a staging ID that is cut to %d bytes is replaced", async (bytes) => {
+  await claimStagingId(folder);
+  await truncate(join(folder, "staging-id"), bytes);
+  expect(await claimStagingId(folder)).toHaveLength(36);
 });

@@ -21,7 +21,7 @@ import {
 } from "../../store/artifact/staging.ts";
 import type { ArtifactSource, OpenedSource } from "./artifact-source.ts";
 
-export type Downloaded = { path: string; sha256: string; sizeBytes: number };
+export type Downloaded = { path: string; sha256: string; sizeBytes: number; isResumed?: boolean };
 type Proof = { execution: string; generation: number; minCopies: number };
 type Options = {
   folder: string;
@@ -32,11 +32,12 @@ type Options = {
 };
 export type Staging = {
   holder: string;
-  /** Creates the folders, and removes staged files that have no database row. */
+  /** Creates the folders, and removes abandoned downloads and staged files that have no database row. */
   prepare(): Promise<void>;
   /**
    * Downloads `url` into `partial/`, resuming an earlier download with the same `id`. Returns undefined if the source
-   * does not have the file.
+   * does not have the file. A resumed download that does not match `sha256` starts over, because a power cut can
+   * leave wrong bytes in a partial file.
    */
   download(
     id: string,
@@ -44,6 +45,7 @@ export type Staging = {
     source: Pick<ArtifactSource, "open">,
     progress: (bytes: number) => void,
     signal: AbortSignal,
+    sha256?: string,
   ): Promise<Downloaded | undefined>;
   /** Stages a download: durably renames it to its digest, and records it in the database. */
   place(downloaded: Downloaded): Promise<void>;
@@ -67,15 +69,24 @@ export function createStaging({ folder, holder, pool, maxBytes }: Options): Stag
     holder,
     prepare: async () => {
       await mkdir(partials, { recursive: true, mode: 0o700 });
+      await removeAbandoned(partials);
       for (const sha256 of (await readdir(folder)).filter(isDigest))
         await withStagingLock(pool, sha256, async (client) => {
           if ((await stagedAt(client, sha256, holder)) === undefined) await rm(nameOf(sha256), { force: true });
         });
     },
-    download: (id, url, source, progress, signal) =>
-      claimPartial(partials, id)
-        .then((mine) => keepingWhatHelps(mine, (path) => fetchInto(path, url, { source, progress, signal, maxBytes })))
-        .catch(nameDiskFault),
+    download: async (id, url, source, progress, signal, sha256) => {
+      const once = (): Promise<Downloaded | undefined> =>
+        claimPartial(partials, id)
+          .then((mine) =>
+            keepingWhatHelps(mine, (path) => fetchInto(path, url, { source, progress, signal, maxBytes })),
+          )
+          .catch(nameDiskFault);
+      const first = await once();
+      if (first?.isResumed !== true || sha256 === undefined || first.sha256 === sha256) return first;
+      await removePartial(first.path);
+      return once();
+    },
     place: ({ path, sha256 }) =>
       withStagingLock(pool, sha256, async (client) => {
         await rename(path, nameOf(sha256));
@@ -143,6 +154,17 @@ async function keepingWhatHelps(
   }
 }
 
+const ABANDONED_MS = 7 * 86_400_000;
+
+/** Removes the partial files that nothing has resumed for a week. */
+async function removeAbandoned(folder: string): Promise<void> {
+  for (const name of await readdir(folder)) {
+    // Another download may rename its file meanwhile.
+    const found = await stat(join(folder, name)).catch(() => undefined);
+    if (found?.isFile() && Date.now() - found.mtimeMs > ABANDONED_MS) await rm(join(folder, name), { force: true });
+  }
+}
+
 async function removePartial(path: string): Promise<void> {
   await rm(path, { force: true });
   await rm(`${path}.json`, { force: true });
@@ -153,6 +175,7 @@ async function removePartial(path: string): Promise<void> {
  */
 async function claimPartial(folder: string, id: string): Promise<string> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
+  await removeAbandoned(folder);
   const mine = join(folder, `${id}.${randomUUID()}`);
   const earlier = (await readdir(folder)).filter((name) => name.startsWith(`${id}.`) && !name.endsWith(".json"));
   for (const name of earlier) {
@@ -195,7 +218,7 @@ async function fetchInto(path: string, url: string, fetching: Fetching): Promise
     const sizeBytes = await writeBody(file, opened, hash, url, fetching);
     await file.truncate(sizeBytes);
     await file.sync();
-    return { path, sha256: hash.digest("hex"), sizeBytes };
+    return { path, sha256: hash.digest("hex"), sizeBytes, isResumed: opened.offset > 0 };
   } finally {
     await file.close();
     opened.body.destroy();

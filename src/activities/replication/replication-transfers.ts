@@ -14,6 +14,7 @@ import type { ReplicationDeps } from "./replication-deps.ts";
 
 export type NodeWork = { execution: string; epoch: string; generation: number; node: string };
 
+const WRONG_BYTES = new Set(["depot_digest_mismatch", "depot_short_body"]);
 const TRIES = 3;
 const RETRY_MS = 500;
 const PUTS_AT_ONCE = 2;
@@ -41,7 +42,7 @@ export async function pushNode(deps: ReplicationDeps, task: NodeWork): Promise<v
       return { disks: answer.successful_writes, bytes: size, usedSource: deps.staging.holder };
     } catch (error) {
       // Either the transfer or the staged file is corrupt. A corrupt staged file must be removed.
-      if (isFailure(error) && error.code === "depot_digest_mismatch") await deps.staging.check(row.sha256);
+      if (isFailure(error) && WRONG_BYTES.has(error.code)) await deps.staging.check(row.sha256);
       throw error;
     }
   });

@@ -53,7 +53,7 @@ type OnDisk = { path: string; config: Read<LedgerEntry>; epoch: Read<string>; pi
 export type Loaded = {
   state: LedgerState;
   pins: Pins;
-  /** Disks that lack the newest configuration. */
+  /** Disks that lack the newest configuration, or have a damaged file. */
   behind: Disk[];
   doubts: string[];
 };
@@ -76,7 +76,7 @@ export async function loadLedger(disks: readonly Disk[]): Promise<Loaded> {
   const held = found.flatMap(({ pins: read }) => (read.is === "read" ? [read.value] : []));
   const newest = newestOf(entries);
   return {
-    behind: disks.filter((_, i) => !isSame(found[i]?.config, newest)),
+    behind: disks.filter((_, i) => !isSame(found[i]?.config, newest) || isDamaged(found[i])),
     state: together(disks.length, entries, epochs, join(found[0]?.path ?? "", CONFIG), doubts),
     pins: newestPins([...entries, ...held]),
     doubts: [...doubts, ...lostPins],
@@ -85,6 +85,8 @@ export async function loadLedger(disks: readonly Disk[]): Promise<Loaded> {
 
 const newestOf = (entries: readonly LedgerEntry[]): LedgerEntry | undefined =>
   entries.toSorted((a, b) => b.generation - a.generation)[0];
+
+const isDamaged = (disk?: OnDisk): boolean => disk?.epoch.is === "unreadable" || disk?.pins.is === "unreadable";
 
 const isSame = (read: Read<LedgerEntry> | undefined, newest: LedgerEntry | undefined): boolean =>
   read?.is === "read" && read.value.generation === newest?.generation && read.value.digest === newest.digest;
