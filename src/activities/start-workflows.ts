@@ -1,18 +1,21 @@
 /** Starts and signals workflows from activities. Starts are idempotent: "already started" counts as success. */
-import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError, type Client } from "@temporalio/client";
+import {
+  WorkflowExecutionAlreadyStartedError,
+  WorkflowNotFoundError,
+  type Client,
+  type WorkflowStartOptions,
+} from "@temporalio/client";
 import { platformText, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { poke, QUEUES, refresh, WORKFLOW_IDS, workflowIdOf } from "../temporal/messages.ts";
 
 /** Starts the fetch of one artifact unless one is running. */
 export async function startFetch(client: Client, ref: ArtifactRef): Promise<void> {
-  await startOnce(() =>
-    client.workflow.start("artifactFetch", {
-      workflowId: fetchId(ref),
-      taskQueue: QUEUES.control,
-      args: [ref],
-      staticSummary: `${ref.distribution} v${ref.version} ${platformText(ref)}`,
-    }),
-  );
+  await startUnlessRunning(client, "artifactFetch", {
+    workflowId: fetchId(ref),
+    taskQueue: QUEUES.control,
+    args: [ref],
+    staticSummary: `${ref.distribution} v${ref.version} ${platformText(ref)}`,
+  });
 }
 
 export async function startRollbackFetch(client: Client, ref: ArtifactRef): Promise<void> {
@@ -23,9 +26,19 @@ export async function startRollbackFetch(client: Client, ref: ArtifactRef): Prom
 const fetchId = (ref: ArtifactRef): string =>
   WORKFLOW_IDS.artifactFetch(ref.distribution, ref.version, platformText(ref));
 
-export async function isFetchRunning(client: Client, ref: ArtifactRef): Promise<boolean> {
+export const isFetchRunning = (client: Client, ref: ArtifactRef): Promise<boolean> => isRunning(client, fetchId(ref));
+
+/**
+ * For callers that repeat a start. Temporal stores a history even for a start that it rejects as a duplicate, and keeps
+ * it for 60 days.
+ */
+export async function startUnlessRunning(client: Client, type: string, options: WorkflowStartOptions): Promise<void> {
+  if (!(await isRunning(client, options.workflowId))) await startOnce(() => client.workflow.start(type, options));
+}
+
+export async function isRunning(client: Client, workflowId: string): Promise<boolean> {
   try {
-    return (await client.workflow.getHandle(fetchId(ref)).describe()).status.name === "RUNNING";
+    return (await client.workflow.getHandle(workflowId).describe()).status.name === "RUNNING";
   } catch (error) {
     if (error instanceof WorkflowNotFoundError) return false;
     throw error;

@@ -1,7 +1,7 @@
 /** Workflows that run exactly once per installation. The workflow ID makes them unique; there is no election. */
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
-import { startOnce } from "../activities/start-workflows.ts";
+import { startUnlessRunning } from "../activities/start-workflows.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
 import type { Pool } from "../store/database.ts";
 import { forgetParkedWait, readParkedWorkflows } from "../store/parked-waits.ts";
@@ -54,8 +54,7 @@ export const singletons = ({ gitops }: Settings): Singleton[] => [
 export async function startSingletons(client: Client, settings: Settings, hasGit = true): Promise<void> {
   for (const { type, workflowId, args, summary: staticSummary } of singletons(settings)) {
     if (workflowId === WORKFLOW_IDS.gitSync && !hasGit) continue;
-    const options = { taskQueue: QUEUES.control, workflowId, args, staticSummary };
-    await startOnce(() => client.workflow.start(type, { ...options, workflowIdConflictPolicy: "USE_EXISTING" }));
+    await startUnlessRunning(client, type, { taskQueue: QUEUES.control, workflowId, args, staticSummary });
   }
 }
 

@@ -38,7 +38,7 @@ const transfers = {
 const observing = proxyActivities<ReplicationActivities>({ ...transfers, taskQueue: QUEUES.observe });
 const watching = proxyActivities<ReplicationActivities>({
   taskQueue: QUEUES.observe,
-  startToCloseTimeout: "20 min",
+  startToCloseTimeout: "7 h",
   heartbeatTimeout: "60 s",
   cancellationType: ActivityCancellationType.TRY_CANCEL,
 });
@@ -52,6 +52,8 @@ const onHost = (holder: string, { hostTimeoutMs = HOST_TIMEOUT_MS }: ExecutionIn
 
 const HOST_TIMEOUT_MS = 60_000;
 const WATCHDOG_MS = 5 * 60_000;
+/** An execution runs this often even if every check finds all artifacts replicated. */
+const IDLE_MS = 6 * 3_600_000;
 const FIRST_RETRY_MS = 5_000;
 const MAX_RETRY_MS = 60_000;
 const EXECUTIONS_PER_RUN = 100;
@@ -65,7 +67,7 @@ export type ExecutionResult = {
   released: number;
 };
 
-/** Starts an execution on a new generation, a new or returning depot, a wake signal, or the watchdog timer. */
+/** Starts an execution on a new generation, a new or returning depot, a wake signal, or work that the watchdog finds. */
 export async function artifactReplication(state: ReplicationState): Promise<void> {
   let executions = state.executions ?? 0;
   let cause: string | undefined = state.cause ?? "start";
@@ -80,7 +82,7 @@ export async function artifactReplication(state: ReplicationState): Promise<void
       await continueAsNew<typeof artifactReplication>({ executions, ...(cause !== undefined && { cause }) });
     }
     const at = await control.readGeneration();
-    const trigger = cause ?? "watchdog";
+    const trigger = cause === undefined || cause === "quantum" ? "watchdog" : cause;
     cause = undefined;
     executions++;
     const watch = startWatch(at.generation);
@@ -98,7 +100,7 @@ export async function artifactReplication(state: ReplicationState): Promise<void
 function pauseAfter({ state, failed, moved }: ExecutionResult, retryMs: number): number {
   if (state === "superseded") return 0;
   if (failed > 0) return retryMs;
-  return moved > 0 ? 0 : WATCHDOG_MS;
+  return moved > 0 ? 0 : IDLE_MS;
 }
 
 type Watch = { reason: Reason | undefined; stop(): void };
@@ -108,13 +110,13 @@ function startWatch(generation: number): Watch {
   const scope = new CancellationScope();
   const watch: Watch = { reason: undefined, stop: () => scope.cancel() };
   if (!patched("no-parking")) watchReplicationParked(watch, generation);
-  const input = { generation, atMostMs: WATCHDOG_MS + 60_000 };
+  const input = { generation, atMostMs: WATCHDOG_MS, idleMs: IDLE_MS };
   const seen = scope.run(() => watching.watchReplication(input));
   seen.then(
     (reason) => {
       if (reason !== "parked") watch.reason = reason;
     },
-    // If the watch is cancelled or times out, the watchdog timer starts the next execution.
+    // The watch is retried until it is cancelled.
     () => undefined,
   );
   return watch;

@@ -3,7 +3,9 @@
  * (docs/internals/architecture.md#git-sync). One workflow per installation. It polls, and a webhook wakes it early.
  */
 import {
+  ActivityCancellationType,
   ActivityFailure,
+  CancellationScope,
   condition,
   continueAsNew,
   getExternalWorkflowHandle,
@@ -26,7 +28,7 @@ export type GitSyncInput = {
   pollIntervalMs: number;
   /** Set by continue-as-new: a wake signal arrived while the previous run was ending. */
   poked?: boolean;
-  /** The workflow continues as new after this many polls. */
+  /** The workflow continues as new after this many syncs. */
   pollsPerRun?: number;
   /** Set by continue-as-new, so that the first round does not validate a rejected head again. */
   continued?: boolean;
@@ -38,12 +40,14 @@ export type SyncOutcome =
   | { state: "applied"; commit: string; change: Pick<Applied, "added" | "changed" | "removed"> }
   | { state: "failed"; message: string };
 
-/** About eleven events per poll. */
+/** A sync without a commit adds about twelve events. */
 const POLLS_PER_RUN = 200;
+const IDLE_MS = 6 * 3_600_000;
+const FETCH_MS = 10 * 60_000;
 
 const git = proxyActivities<GitopsActivities>({
   taskQueue: QUEUES.io,
-  startToCloseTimeout: "10m",
+  startToCloseTimeout: FETCH_MS,
   heartbeatTimeout: "20s",
   // Only database errors are retried. A repository error waits for the next poll.
   retry: { maximumInterval: "10s" },
@@ -69,9 +73,36 @@ export async function gitSync(input: GitSyncInput): Promise<void> {
     if (!(await recordHistory(fetched))) continue;
     if (fetched?.unchanged === true && fetched.mayPark === true && hadParking())
       await pollParked(git.parkPolling, pollIntervalMs, () => isPoked);
+    else if (patched("poll-in-activity")) await untilNews(pollIntervalMs, () => isPoked);
     else await condition(() => isPoked, pollIntervalMs, { summary: "wait for the next poll or a webhook" });
   }
   await continueAsNew<typeof gitSync>({ ...input, pollIntervalMs, poked: isPoked, continued: true });
+}
+
+/** Returns when a poll has found work, or on a wake signal. */
+async function untilNews(pollIntervalMs: number, isPoked: () => boolean): Promise<void> {
+  if (isPoked()) return;
+  const { watchRepository } = proxyActivities<GitopsActivities>({
+    summary: "poll until the branch changes",
+    taskQueue: QUEUES.observe,
+    startToCloseTimeout: IDLE_MS + pollIntervalMs + FETCH_MS,
+    // The death of a worker delays the next poll by at most this long.
+    heartbeatTimeout: Math.min(60_000, Math.max(12_000, 2 * pollIntervalMs)),
+    cancellationType: ActivityCancellationType.TRY_CANCEL,
+    // A worker of an older release lacks this activity, and would fail every retry while nothing polls.
+    retry: { maximumAttempts: 1 },
+  });
+  const [scope, dueMs] = [new CancellationScope(), Date.now() + pollIntervalMs];
+  const watch: { end?: "returned" | "failed" } = {};
+  scope
+    .run(() => watchRepository({ pollIntervalMs, idleMs: IDLE_MS }))
+    .then(
+      () => (watch.end = "returned"),
+      () => (watch.end = "failed"),
+    );
+  await condition(() => watch.end !== undefined || isPoked());
+  if (watch.end === undefined) scope.cancel();
+  else if (watch.end === "failed" && Date.now() < dueMs) await condition(isPoked, dueMs - Date.now());
 }
 
 /** Handles one push, from the fetch to the planner. */

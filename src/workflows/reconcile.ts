@@ -25,6 +25,7 @@ export type ReconcileInput = { poked?: boolean };
 const COALESCE_MS = 1_000;
 /** Changes that are not urgent, and lost workflows, are checked this often. */
 const WATCHDOG_MS = 60_000;
+const IDLE_MS = 60 * 60_000;
 const ROUNDS = 100;
 
 const { planFleets, ensureWorkflows } = proxyActivities<RolloutActivities>({
@@ -34,7 +35,7 @@ const { planFleets, ensureWorkflows } = proxyActivities<RolloutActivities>({
 });
 const { watchFleets } = proxyActivities<RolloutActivities>({
   taskQueue: QUEUES.observe,
-  startToCloseTimeout: "10m",
+  startToCloseTimeout: "70m",
   heartbeatTimeout: "30s",
   // The next round need not wait for the cancellation: two watchers may safely overlap.
   cancellationType: ActivityCancellationType.TRY_CANCEL,
@@ -94,7 +95,7 @@ async function untilChanged(
 function watch(fingerprint: string, restMs: number): Promise<unknown> {
   const watching = () =>
     watchFleets.executeWithOptions({ summary: "wait for a change that needs a plan" }, [
-      { fingerprint, restMs, quantumMs: WATCHDOG_MS },
+      { fingerprint, restMs, quantumMs: WATCHDOG_MS, idleMs: IDLE_MS },
     ]);
   return patched("no-parking") ? watching() : watchFleetsParked(watching);
 }

@@ -1,3 +1,4 @@
+import { Context } from "@temporalio/activity";
 import { ApplicationFailure } from "@temporalio/common";
 import type { WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
@@ -34,12 +35,17 @@ type World = {
   calls: string[];
   /** The results of the next `recordHistory` calls. */
   history?: (boolean | "fails")[];
+  isOldWorker?: boolean;
   during?: (() => Promise<void>) | undefined;
 };
 let world: World;
 
 const activities: GitopsActivities = {
   parkPolling: () => Promise.reject(new Error("these fetches do not allow parking")),
+  watchRepository: ({ pollIntervalMs }) =>
+    world.isOldWorker === true
+      ? Promise.reject(new Error("unknown activity"))
+      : Context.current().sleep(pollIntervalMs),
   async fetchRevision({ again }: FetchInput): Promise<Fetched> {
     world.calls.push(again ? "fetch again" : "fetch");
     if (world.away !== null)
@@ -85,7 +91,12 @@ beforeAll(async () => {
 afterAll(() => environment.teardown());
 beforeEach(async () => {
   world = { head: "c1", applied: null, rejected: null, invalid: new Set(), away: null, calls: [] };
-  stop = await startWorkers({ env: environment, workflowBundle: bundle, activities, queues: [QUEUES.io] });
+  stop = await startWorkers({
+    env: environment,
+    workflowBundle: bundle,
+    activities,
+    queues: [QUEUES.io, QUEUES.observe],
+  });
 });
 afterEach(async () => {
   for (const id of [WORKFLOW_IDS.gitSync, WORKFLOW_IDS.reconcile]) {
@@ -146,6 +157,12 @@ test("polling finds the next commit; a head that is already applied is only fetc
   await polls(1);
   await eventually("the sync gets there", () => world.applied === "c2");
   expect(world.calls.filter((call) => call.startsWith("apply"))).toEqual(["apply c1", "apply c2"]);
+});
+
+test("polling continues on a timer while the watcher fails", async () => {
+  world.isOldWorker = true;
+  await start();
+  await polls(3);
 });
 
 test("a rejected revision is not applied, and is validated again only on request", async () => {

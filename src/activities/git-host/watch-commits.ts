@@ -9,7 +9,7 @@ import type { Pool } from "../../store/database.ts";
 import { claimCheck, saveCheck } from "../../store/git-host/followed-commits.ts";
 import { readDuePost } from "../../store/git-host/status-posts.ts";
 import { QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";
-import { startOnce } from "../start-workflows.ts";
+import { startUnlessRunning } from "../start-workflows.ts";
 
 type Deps = { pool: Pool; now: () => Date };
 
@@ -34,11 +34,9 @@ export async function checkNextCommit(
 /** Calls Temporal only if a status is due. This also replaces a workflow that was terminated or lost. */
 export async function startPosting({ pool, now }: Deps, client: Client): Promise<void> {
   if ((await readDuePost(pool, now())) === undefined) return;
-  await startOnce(() =>
-    client.workflow.start("commitStatus", {
-      workflowId: WORKFLOW_IDS.commitStatus,
-      taskQueue: QUEUES.control,
-      staticSummary: "Posts commit statuses to the Git host",
-    }),
-  );
+  await startUnlessRunning(client, "commitStatus", {
+    workflowId: WORKFLOW_IDS.commitStatus,
+    taskQueue: QUEUES.control,
+    staticSummary: "Posts commit statuses to the Git host",
+  });
 }

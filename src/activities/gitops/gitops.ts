@@ -11,11 +11,9 @@ import { excerptOf, readableLines, type StoredExcerpt } from "../../domain/gitop
 import type { Issue } from "../../domain/gitops/issue-codes.ts";
 import { withBase, type Limits, type RepositoryFile } from "../../domain/gitops/repository-files.ts";
 import { objectsToReapply } from "../../domain/gitops/snapshot.ts";
-import { isSettled } from "../../domain/gitops/sync-state.ts";
 import { isBlocking } from "../../domain/gitops/validate.ts";
 import { decodeText } from "../../domain/text/decode.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
-import { readHistoryState } from "../../store/commit/git-history.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { appendEvent } from "../../store/events.ts";
 import { readSnapshotOf } from "../../store/fleet/desired-state.ts";
@@ -39,6 +37,7 @@ import { reportWeakenedGates } from "./revision-risks.ts";
 import { flowsOfFiles } from "../../domain/gitops/known-secrets.ts";
 import { passStops, prepareStops, passWithheldStops } from "./pass-stops.ts";
 import { firstOf, readContents, recordAncestors, type HistoryDeps, validateFiles } from "./read-history.ts";
+import { createRepositoryWatcher, readNeeds } from "./watch-repository.ts";
 import { retireSnapshot } from "../../store/gitops/replace-snapshot.ts";
 import { canonicalJson } from "../../domain/gitops/parse/plain-json.ts";
 
@@ -89,6 +88,8 @@ export function createGitopsActivities(deps: GitopsDeps) {
     parkPolling: async (): Promise<void> => undefined,
     /** Fetches the branch's head and records it. If the fetch fails, the failure's type is `sync_failed`. */
     fetchRevision: (input: FetchInput): Promise<Fetched> => fetchRevision(deps, input),
+    /** Polls until a sync has something to do, and at most for `idleMs`. */
+    watchRepository: createRepositoryWatcher(deps),
     /** Validates the revision and stores the result and issues. Errors set the sync state to `error`. */
     validateRevision: (revision: RevisionRef): Promise<Judgement> => validateRevision(deps, revision),
     /** Applies a valid revision in one transaction, unless another one was applied in the meantime. */
@@ -112,18 +113,8 @@ async function fetchRevision(deps: GitopsDeps, { again }: FetchInput): Promise<F
     const before = await readGitopsState(tx, true);
     await recordSync(tx, before, { kind: "fetched", commit: head.commit }, now());
     await clearDelivery(tx, since);
-    const isRejected = head.commit === before.rejectedCommit;
-    const rules = isRejected ? ((await readValidated(tx, head.commit))?.rules ?? null) : before.rules;
-    const unchanged = isSettled(before, head.commit) && !(again && isRejected) && rules === rulesKeyOf(deps.ownership);
-    const { isCurrent, hasUnread } = await readHistoryState(tx);
-    const needsHistory = !unchanged || !isCurrent || hasUnread;
-    return {
-      ...head,
-      unchanged,
-      generation: before.generation,
-      pollIntervalMs,
-      needsHistory,
-    };
+    const needs = await readNeeds(tx, deps, before, { commit: head.commit, again });
+    return { ...head, ...needs, generation: before.generation, pollIntervalMs };
   });
 }
 

@@ -1,5 +1,6 @@
 /** Keeps a workflow running for each open rollout, without asking Temporal about hundreds of them in every round. */
 import { Context } from "@temporalio/activity";
+import { isHeld } from "../../domain/rollout/holds.ts";
 import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction } from "../../store/database.ts";
@@ -9,11 +10,12 @@ import {
   setNeedsSignal,
   type OpenRollout,
 } from "../../store/rollout/open-rollouts.ts";
+import { workflowIdOf } from "../../temporal/messages.ts";
 import { noteRunning } from "../rollout/deleted-workflows.ts";
 import { applyLostStops } from "../rollout/lost-stops.ts";
 import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
-import { startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
+import { isRunning as hasWorkflow, startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
 
 /**
  * The minimum time between routine wake signals to a catch-up. A signal in every planner round would fill its history.
@@ -75,6 +77,25 @@ export function createWorkflowKeeper(
     return { started, fetches };
   };
 }
+
+/**
+ * Whether a round would start or signal a rollout's workflow. With many open rollouts that is assumed, because only a
+ * round checks them in turns.
+ */
+export async function needsKeeper(deps: RolloutDeps): Promise<boolean> {
+  const { pool, client, now } = deps;
+  const open = await openRollouts(pool, now());
+  if (open.length > CHECKED_PER_ROUND || open.some(needsSignal)) return true;
+  for (const rollout of open) {
+    if (!(await hasWorkflow(client, workflowIdOf(rollout)))) return true;
+    // A reset leaves the workflow running, and can lose a stop.
+    await applyLostStops(deps, rollout);
+  }
+  return (await rolloutsNeedingSignal(pool)).length > 0;
+}
+
+const needsSignal = (it: OpenRollout): boolean =>
+  it.isOver || it.isDue || (it.kind === "catch_up" && (!isHeld(it.holds) || hasWorkUnderHold(it, it.waiting)));
 
 const keyOf = ({ fleet, n, run }: OpenRollout): string => `${fleet}/${n}/${run}`;
 

@@ -25,6 +25,8 @@ export type Planner = {
   plan(beat: () => void): Promise<Planned>;
   /** Whether a commit other than `revision`, or an urgent change, waits for a plan. */
   isDue(revision: string): Promise<boolean>;
+  /** Whether `plan` would do anything now, including work that is not urgent. */
+  hasWork(): Promise<boolean>;
 };
 
 /** A mark records a changed input. If the marks outnumber both this and the agents, planning all fleets is cheaper. */
@@ -91,7 +93,13 @@ export function createPlanner(deps: PlanDeps, deferFor = deferMsFor): Planner {
     return false;
   }
 
-  return { plan, isDue };
+  return { plan, isDue, hasWork: () => hasWork(deps, hasPlanned) };
+}
+
+async function hasWork({ pool, now }: PlanDeps, hasPlanned: boolean): Promise<boolean> {
+  if (await store.hasDueMarks(pool, { deferMs: 0, now: now() })) return true;
+  const { revision, commit } = await store.readRevision(pool);
+  return commit !== null && (!hasPlanned || needsFullPass(await store.readFullPass(pool), revision, now().getTime()));
 }
 
 /**

@@ -7,6 +7,5 @@ import type { WatchDeps } from "./watch-replication.ts";
 export type ReplicationDeps = WatchDeps & {
   client: Client;
   staging: Staging;
-  minCopies: number;
   log: Pick<Logger, "info" | "warn" | "error">;
 };

@@ -14,6 +14,7 @@ import { depotPinsOf } from "../../store/artifact/depot-pins.ts";
 import { noteFindings, noteWords } from "../../store/depot/replication-history.ts";
 import { abandonHolder, stagingHolders } from "../../store/artifact/staging.ts";
 import { withActivityFailures } from "../artifact/artifact-failure.ts";
+import { hasNewFindings } from "./check-depots.ts";
 import { pullNode, pushNode, pushStaged, type NodeWork } from "./replication-transfers.ts";
 import { createReplicationWatcher } from "./watch-replication.ts";
 import { startFetch } from "../start-workflows.ts";
@@ -148,8 +149,7 @@ async function readFindings(
   depot: rows.DepotRow,
   mark?: FindingsMark,
 ): Promise<void> {
-  const { findingsRead: read } = depot;
-  if (mark === undefined || mark.count === 0 || (mark.life === read?.life && mark.count === read.count)) return;
+  if (!hasNewFindings(depot, mark)) return;
   const { findings } = await depots.of(depot).status();
   if (findings !== undefined) await transaction(pool, (tx) => noteFindings(tx, depot.nodeId, findings));
 }

@@ -1,19 +1,22 @@
 /**
- * Waits for a reason to replicate: the generation changed, a depot joined or returned, or the maximum wait has elapsed.
+ * Waits for a reason to replicate: the generation changed, a depot joined or returned, or the periodic check found work.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { Context } from "@temporalio/activity";
 import { CHANNELS } from "../../domain/channels.ts";
-import type { Pool } from "../../store/database.ts";
 import { listDepots, readGeneration } from "../../store/depot/depots.ts";
 import type { Listener } from "../../store/listen.ts";
 import { paceHeartbeats } from "../pace-heartbeats.ts";
-import type { DepotClients } from "./depot-clients.ts";
+import { isAllReplicated, type CheckDeps } from "./check-depots.ts";
 
-export type WatchDeps = { pool: Pool; listener: Listener; depots: DepotClients };
+export type WatchDeps = CheckDeps & { listener: Listener };
 export type Reason = "generation" | "depot" | "quantum";
-type WatchInput = { generation: number; atMostMs: number };
+/** The depots are checked every `atMostMs`. While that finds no work, the wait lasts `idleMs`. */
+type WatchInput = { generation: number; atMostMs: number; idleMs?: number };
 
 const CHECK_EVERY_MS = 5_000;
+/** Well below the heartbeat timeout. */
+const ANSWER_WITHIN_MS = 20_000;
 
 /** The result `parked` is only in histories of release 0.3.0. */
 export const createReplicationWatcher =
@@ -24,8 +27,10 @@ export const createReplicationWatcher =
   };
 
 async function watch(deps: WatchDeps, input: WatchInput, beat: () => void): Promise<Reason> {
-  const signal = Context.current().cancellationSignal;
-  const until = performance.now() + input.atMostMs;
+  const { cancellationSignal: signal, info } = Context.current();
+  const untilMs = performance.now() + (input.idleMs ?? 0);
+  // A retry does not postpone the check.
+  let checkMs = performance.now() + input.atMostMs - Math.max(0, Date.now() - info.scheduledTimestampMs);
   for (let checks = 0; ; checks++) {
     signal.throwIfAborted();
     beat();
@@ -33,10 +38,17 @@ async function watch(deps: WatchDeps, input: WatchInput, beat: () => void): Prom
     // A depot that was unreachable a moment ago is not probed again at once.
     const reason = await findReason(deps, input, checks > 0);
     if (reason !== undefined) return reason;
-    if (performance.now() >= until) return "quantum";
+    if (performance.now() >= checkMs) {
+      if (performance.now() >= untilMs || !(await hasNoWork(deps))) return "quantum";
+      checkMs = performance.now() + input.atMostMs;
+    }
     await woken;
   }
 }
+
+/** A depot that fails or hangs counts as work. The execution then records its error. */
+const hasNoWork = (deps: WatchDeps): Promise<boolean> =>
+  Promise.race([isAllReplicated(deps).catch(() => false), delay(ANSWER_WITHIN_MS, false, { ref: false })]);
 
 async function findReason(
   { pool, depots }: WatchDeps,

@@ -1,6 +1,6 @@
 /** Explains why copies are missing on a depot and what happens next. */
 
-/** The interval at which the watchdog of the `artifact-replication` workflow starts a run on an idle server. */
+/** The interval at which the watchdog of the `artifact-replication` workflow starts a run while a copy is missing. */
 export const EXECUTION_EVERY_MS = 5 * 60_000;
 
 export type MissingCopy = {

@@ -60,6 +60,12 @@ export const withoutKept = (errorMessage: string): string =>
 const count = (errors: number | undefined): string =>
   errors === undefined ? "errors" : errors === 1 ? "1 error" : `${errors} errors`;
 
+/** Whether a poll only confirms the stored state. The text of a lasting failure may vary. */
+export function confirms(before: SyncState, event: SyncEvent): boolean {
+  const after = afterSync(before, event);
+  return (["errorCode", "seenCommit", "rejectedCommit"] as const).every((key) => after[key] === before[key]);
+}
+
 /** Whether a fetched head needs no validation, because it is applied or was already rejected. */
 export const isSettled = (before: SyncState, commit: string): boolean =>
   commit === before.appliedCommit || commit === before.rejectedCommit;

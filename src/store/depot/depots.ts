@@ -146,6 +146,25 @@ export async function depotAnswered(
   await notify(tx, CHANNELS.artifacts, nodeId);
 }
 
+/** The depots whose stored listing has this many artifacts on all of their healthy disks. */
+export async function listCompleteDepots(db: Db, artifacts: number): Promise<Set<string>> {
+  const { rows } = await db.query<{ id: string }>(
+    `select node_id as id from depots d where $1::int = (select count(*) from copies c where c.node_id = d.node_id
+       and c.seen_at <= d.answered_at
+       and c.disks = (select count(*) from jsonb_array_elements(d.disks) k where k->>'state' = 'ok'))`,
+    [artifacts],
+  );
+  return new Set(rows.map(({ id }) => id));
+}
+
+/** Records a response that confirms the stored listing, with the present free space. */
+export async function depotConfirmed(db: Db, nodeId: string, disks: DepotRow["disks"]): Promise<void> {
+  await db.query(
+    "update depots set answered_at = now(), disks = $2 where node_id = $1 and error is null and answered_at is not null",
+    [nodeId, jsonb(disks)],
+  );
+}
+
 /**
  * Records that a depot is unreachable or gave a bad response. Its copies stay listed, but do not count while `error` is
  * set.

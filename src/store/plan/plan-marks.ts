@@ -39,6 +39,10 @@ export async function readMarks(db: Db, { deferMs, now }: Due): Promise<StoredMa
   return rows;
 }
 
+export async function hasDueMarks(db: Db, { deferMs, now }: Due): Promise<boolean> {
+  return (await db.query(`select from plan_marks where ${IS_DUE} limit 1`, [deferMs, now])).rowCount === 1;
+}
+
 export async function readUrgentMarks(db: Db, limit: number): Promise<Pick<StoredMark, "id" | "kind" | "key">[]> {
   const { rows } = await db.query<Pick<StoredMark, "id" | "kind" | "key">>(
     "select m.id::text, kind, key from plan_marks m where is_urgent order by m.id limit $1",

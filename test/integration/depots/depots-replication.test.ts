@@ -1,8 +1,13 @@
-import { readdir } from "node:fs/promises";
-import { afterEach, describe, expect, test } from "vitest";
+import { readdir, truncate } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+import { MockActivityEnvironment } from "@temporalio/testing";
+import { afterEach, describe, expect, onTestFinished, test } from "vitest";
+import { createDepotClients } from "../../../src/activities/replication/depot-clients.ts";
+import { createReplicationWatcher } from "../../../src/activities/replication/watch-replication.ts";
+import { listDepots, readGeneration } from "../../../src/store/depot/depots.ts";
 import { artifactFor, artifactReadiness } from "../../../src/store/artifact/artifacts.ts";
 import { digest } from "../../support/worlds/depot.ts";
-import { contentOf } from "../../support/processes/depot-process.ts";
+import { contentOf, PATIENT, TOKENS } from "../../support/processes/depot-process.ts";
 import { flipByte } from "../../support/flip-byte.ts";
 import { createArtifactWorld, type ArtifactWorld } from "../../support/worlds/artifact-world.ts";
 
@@ -117,6 +122,44 @@ describe("replication over real depots", () => {
     await world.until("it is back", async () => (await world.depots[0]?.files())?.flat().length === 2);
     const lost = await world.pool.query("select from events where topic = 'depots' and data->>'kind' = 'lost'");
     expect(lost.rowCount).toBeGreaterThan(0);
+  });
+
+  test("the periodic check asks for an execution only when a copy is damaged or a depot is down", async () => {
+    world = await createArtifactWorld({ depots: 1, minCopies: 1 });
+    await world.register();
+    const worker = await world.startWorker();
+    await world.fetch(await world.publish("0.161.0"));
+    await world.until("staging is released", async () => (await staged()).length === 0);
+    await worker.stop();
+    const { pool } = world;
+    const depots = createDepotClients(TOKENS, PATIENT);
+    onTestFinished(() => depots.close());
+    const listener = { next: () => delay(10) } as unknown as typeof world.listener;
+    const input = { ...(await readGeneration(pool)), atMostMs: 0, idleMs: Infinity };
+    const watch = () =>
+      new MockActivityEnvironment().run(createReplicationWatcher({ pool, listener, depots, minCopies: 1 }), input);
+    const answeredMs = async () => Number((await listDepots(pool))[0]?.answeredAt);
+    const watching = watch();
+    for (let checks = 0; checks < 2; checks += 1) {
+      const before = await answeredMs();
+      await world.until("another check", async () => (await answeredMs()) > before);
+    }
+    for (const disk of world.depots[0]?.disks ?? [])
+      await truncate(`${disk}/artifacts/${(await artifact("0.161.0"))?.sha256}`);
+    expect(await watching).toBe("quantum");
+    await world.depots[0]?.kill();
+    expect(await watch()).toBe("quantum");
+  });
+
+  test("an emptied or truncated staged archive is fetched again", async () => {
+    world = await createArtifactWorld({ depots: 1, minCopies: 1 });
+    await world.startWorker();
+    for (const version of ["0.161.0", "0.162.0"]) await world.fetch(await world.publish(version));
+    const digests = await staged();
+    expect(digests).toHaveLength(2);
+    for (const [i, sha256] of digests.entries()) await truncate(`${world.stagingDir}/${sha256}`, i * 1_000);
+    await world.register();
+    for (const sha256 of digests) await world.until("the depot has it", () => everywhere(sha256));
   });
 
   test("a source quarantines corrupt copies instead of serving them, and the artifact is restored", async () => {

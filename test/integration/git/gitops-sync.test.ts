@@ -1,5 +1,5 @@
 import { readdirSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CancelledFailure } from "@temporalio/common";
 import { MockActivityEnvironment } from "@temporalio/testing";
@@ -21,6 +21,7 @@ import { listNotifications } from "../../../src/store/notify/notifications.ts";
 import { createTestDatabase, type TestDatabase } from "../../support/database.ts";
 import { CONFIG, createGitRepository, object, type GitRepository } from "../../support/worlds/git-repository.ts";
 import { renderedBy, withoutBareKeys } from "../../support/layered.ts";
+import { eventually } from "../../support/eventually.ts";
 import { mentioning } from "../../support/mentioning.ts";
 
 let database: TestDatabase;
@@ -115,6 +116,30 @@ test("a valid commit becomes the snapshot in one step, audited with what it adde
     errorCode: null,
   });
   expect(await sync()).toBe("unchanged");
+});
+
+test("one activity polls while nothing changes, keeps the state current, and leaves each change to the sync", async () => {
+  const state = () => readGitopsState(database.pool);
+  const watchUntil = async (change: () => Promise<unknown>): Promise<void> => {
+    const { errorCode, seenCommit } = await state();
+    const watching = run(activities.watchRepository, { pollIntervalMs: 10, idleMs: Infinity });
+    for (let polls = 0; polls < 2; polls += 1) {
+      const { checkedAt } = await state();
+      await eventually("another poll", async () => Number((await state()).checkedAt) > Number(checkedAt));
+    }
+    await change();
+    await watching;
+    expect(await state()).toMatchObject({ errorCode, seenCommit });
+  };
+  const commit = await repository.push("good", FILES);
+  await sync();
+  await run(activities.recordHistory, { commit });
+  const [bare, aside] = [repository.bare, `${repository.bare}.aside`];
+  await watchUntil(() => rename(bare, aside));
+  await run(activities.recordSyncFailure, { message: "unreachable" });
+  await watchUntil(() => rename(aside, bare));
+  await sync();
+  await watchUntil(() => repository.push("next", { "fleets/a.yaml": fleet("a", "0.162.0") }));
 });
 
 test("an invalid commit changes nothing, is explained with file and line, and is announced exactly once [G3][G43][G44][G45]", async () => {

@@ -130,6 +130,7 @@ async function runWorkers(): Promise<void> {
   const running = [
     await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: bundle }),
     await Worker.create({ ...options, taskQueue: QUEUES.io }),
+    await Worker.create({ ...options, taskQueue: QUEUES.observe }),
   ];
   workers = running.map((worker) => worker.run());
   stop = () => {

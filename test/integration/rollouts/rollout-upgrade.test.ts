@@ -1,5 +1,5 @@
 /** A server upgrade, and a downgrade by one release, in the middle of a rollout (docs/adr/0012). */
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { startSingletons } from "../../../src/server/singletons.ts";
 import { WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import { putArtifact } from "../../support/fakes/row-hosts.ts";
@@ -74,7 +74,11 @@ test("a singleton workflow that has ended is restarted, and running ones are lef
   await keep();
   const { runId } = await workflow.getHandle(WORKFLOW_IDS.artifactRetention).describe();
   await workflow.getHandle(WORKFLOW_IDS.gitSync).terminate("its history did not fit");
+  // Temporal would store a history for each start of a running workflow.
+  const start = vi.spyOn(workflow, "start");
   await keep();
+  expect(start.mock.calls.map(([type]) => type)).toEqual(["gitSync"]);
+  start.mockRestore();
   expect((await workflow.getHandle(WORKFLOW_IDS.gitSync).describe()).status.name).toBe("RUNNING");
   expect((await workflow.getHandle(WORKFLOW_IDS.artifactRetention).describe()).runId).toBe(runId);
 });

@@ -72,6 +72,7 @@ const activities: Record<keyof GitopsActivities, (argument: never) => Promise<un
   validateRevision: (argument) => run("validateRevision", argument),
   applyRevision: (argument) => run("applyRevision", argument),
   recordHistory: (argument) => run("recordHistory", argument),
+  watchRepository: (argument) => run("watchRepository", argument),
   parkPolling: async () => undefined,
   recordSyncFailure: (argument) => run("recordSyncFailure", argument),
 };
@@ -81,6 +82,7 @@ const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
 const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: { codePath } }),
   await Worker.create({ ...options, taskQueue: QUEUES.io }),
+  await Worker.create({ ...options, taskQueue: QUEUES.observe }),
 ];
 const runs = workers.map((worker) => worker.run());
 flushCompileCache(); // a killed process would not write the cache on exit
