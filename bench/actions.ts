@@ -7,8 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, Connection } from "@temporalio/client";
 import { startHosts } from "../src/demo/stage/stage.ts";
-import { singletons } from "../src/server/singletons.ts";
-import { poke, WORKFLOW_IDS } from "../src/temporal/messages.ts";
+import { sumDailyRounds } from "./idle-rounds.ts";
 import { atMost } from "./report.ts";
 import { configureFleet, SIMULATOR_ARGS, until, withInstallation, type Bench } from "./rollout/scenario.ts";
 
@@ -21,8 +20,6 @@ const MAX_ACTIONS = 1_000_000;
 const QUIET_MS = 4_000;
 /** Each workflow continues as new after about 100 rounds, which costs less than two rounds. */
 const CONTINUE_AS_NEW = 1.02;
-
-const ALWAYS_RUNNING: string[] = [WORKFLOW_IDS.reconcile, WORKFLOW_IDS.sweeps];
 
 async function openCounter({ stage }: Bench): Promise<() => Promise<number>> {
   const log = await readFile(join(stage.services.folder.path, "logs", "temporal.log"), "utf8");
@@ -46,37 +43,17 @@ async function countWhenQuiet(count: () => Promise<number>): Promise<number> {
   }
 }
 
-/** The length of the workflow's latest timer. */
-async function readPeriodMs(client: Client, workflowId: string): Promise<number> {
-  const { events } = await client.workflow.getHandle(workflowId).fetchHistory();
-  const timer = events?.findLast((event) => event.timerStartedEventAttributes)?.timerStartedEventAttributes;
-  if (!timer) throw new Error(`${workflowId} has started no timer`);
-  return Number(timer.startToFireTimeout?.seconds) * 1000;
-}
-
 async function measure(bench: Bench, client: Client): Promise<number> {
   const count = await openCounter(bench);
   // The sweeps that the setup has started end after a minute without work.
   await sleep(SETTLE_MS);
   const start = await countWhenQuiet(count);
   await sleep(MEASURED_MS);
-  let counted = await count();
-  let monthly = ((counted - start) * MONTH_MS) / MEASURED_MS;
+  const counted = await count();
+  const monthly = ((counted - start) * MONTH_MS) / MEASURED_MS;
   console.log(`${counted - start} actions in ${MEASURED_MS / 60_000} minutes: ${monthly} a month.`);
-  for (const { workflowId } of singletons({ gitops: { pollIntervalMs: 0 } })) {
-    if (ALWAYS_RUNNING.includes(workflowId)) continue;
-    const periodMs = await readPeriodMs(client, workflowId);
-    if (periodMs <= MEASURED_MS) continue;
-    await client.workflow.getHandle(workflowId).signal(poke, { cause: "bench" });
-    const before = counted;
-    counted = await countWhenQuiet(count);
-    // Subtract our signal, because in production a timer starts the round.
-    const actions = counted - before - 1;
-    if (actions < 1) throw new Error(`${workflowId} ran no round`);
-    console.log(`${workflowId}: ${actions} actions every ${periodMs / 60_000} minutes.`);
-    monthly += (actions * MONTH_MS) / periodMs;
-  }
-  return Math.round(monthly * CONTINUE_AS_NEW);
+  const daily = await sumDailyRounds(client, () => countWhenQuiet(count), "actions");
+  return Math.round((monthly + 30 * daily) * CONTINUE_AS_NEW);
 }
 
 await withInstallation(HOSTS, async (bench) => {

@@ -8,8 +8,8 @@ import { createTourApi } from "../src/demo/tour/api.ts";
 import { createFacts } from "../src/demo/tour/facts.ts";
 import { openPool, type Pool } from "../src/store/database.ts";
 import { atMost } from "./report.ts";
-
-type Sizes = ReadonlyMap<string, number>;
+import { withoutDiscovery } from "./rollout/scenario.ts";
+import { compactSize, type Sizes } from "./table-sizes.ts";
 
 const HOSTS = 500;
 const PATIENTLY = { withinMs: 10 * 60_000, againMs: 1_000 };
@@ -17,7 +17,12 @@ const PATIENTLY = { withinMs: 10 * 60_000, againMs: 1_000 };
 const TRANSIENT = ["events", "notifications", "notification_deliveries", "notification_fleets", "plan_marks"];
 
 const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
-const stage = await openStage({ dataDir, log: (line) => console.error(line), simulated: HOSTS });
+const stage = await openStage({
+  dataDir,
+  log: (line) => console.error(line),
+  simulated: HOSTS,
+  configureServer: withoutDiscovery,
+});
 const pool = openPool(stage.services.databaseUrl, () => undefined, 1);
 try {
   await measure(stage, pool);
@@ -26,6 +31,7 @@ try {
   await stage.stop();
   await rm(dataDir, { recursive: true, force: true });
 }
+await import("./storage-year.ts");
 
 async function measure(at: Stage, db: Pool): Promise<void> {
   const api = createTourApi(at.server.url, at.credentials.adminToken);
@@ -42,14 +48,14 @@ async function measure(at: Stage, db: Pool): Promise<void> {
       });
       await editYaml(join(work, "fleets", "demo.yaml"), ["spec", "version", "target"], version);
     });
-  const empty = await compactSize(db);
+  const empty = await compactSize(db, TRANSIENT);
   await startHosts(at, { realHosts: [], simArgs: ["--step-ms=100", "--downloads=64", "--initial-version=0.160.0"] });
   await commit("0.160.0");
   await until("configured", async () => (await api.rollout("demo", 0)).counts.succeeded === HOSTS, PATIENTLY);
   const rollOut = async (version: string, n: number): Promise<Sizes> => {
     await commit(version);
     await until("succeeded", async () => (await api.rollout("demo", n)).state === "succeeded", PATIENTLY);
-    return compactSize(db);
+    return compactSize(db, TRANSIENT);
   };
   // An updater's row stores its last update, so it grows with the first rollout only.
   const first = await rollOut("0.161.0", 1);
@@ -66,19 +72,4 @@ function report(name: string, before: Sizes, after: Sizes, limitKiB: number): vo
   console.log(`KiB for ${name}: ${largest.join(", ")}.`);
   const total = grown.reduce((sum, { kib }) => sum + kib, 0);
   console.log(JSON.stringify(atMost(name, total, limitKiB, "KiB")));
-}
-
-/** Bytes of each table with its indexes, without dead rows. */
-async function compactSize(db: Pool): Promise<Sizes> {
-  const { rows } = await db.query<{ name: string }>(
-    "select tablename as name from pg_tables where schemaname = current_schema() and tablename <> all($1)",
-    [TRANSIENT],
-  );
-  const tables = rows.map(({ name }) => name);
-  await db.query(`vacuum full ${tables.join(", ")}`);
-  const sizes = await db.query<{ name: string; bytes: number }>(
-    "select name, pg_total_relation_size(name)::float8 as bytes from unnest($1::text[]) as name",
-    [tables],
-  );
-  return new Map(sizes.rows.map(({ name, bytes }) => [name, bytes]));
 }

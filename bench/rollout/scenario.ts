@@ -62,6 +62,8 @@ export function hostsFor(size: number, processes = 1): number {
   return most;
 }
 
+export const withoutDiscovery = (file: string): Promise<void> => editYaml(file, ["artifacts", "discoverEvery"], "0s");
+
 /** Runs `work` on a new installation. `work` must start the hosts. */
 export async function withInstallation<T>(hosts: number, work: (bench: Bench) => Promise<T>): Promise<T> {
   const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
@@ -71,6 +73,7 @@ export async function withInstallation<T>(hosts: number, work: (bench: Bench) =>
     simulated: hosts,
     // The production default. `push` triggers the fetch explicitly.
     pollInterval: "60s",
+    configureServer: withoutDiscovery,
     postgresSettings: POSTGRES_SETTINGS,
     ...(process.env["MYRIARCH_POSTGRES_BIN"] && { postgresMajor: "any" as const }),
   });
