@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
-import { chmod, mkdir, rm, stat } from "node:fs/promises";
+import { chmod, mkdir, realpath, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { makeFolder } from "../files/make-folder.ts";
@@ -89,7 +89,7 @@ export async function movedHome(dataDir: string): Promise<string | undefined> {
 
 async function reachableHome(dataDir: string, account: Account, log: (line: string) => void): Promise<string> {
   const moved = await movedHome(dataDir);
-  if (moved !== undefined) return moved;
+  if (moved !== undefined) return await claim(moved, dataDir);
   const here = join(dataDir, "postgres");
   await mkdir(here, { recursive: true });
   await chmod(here, 0o755); // regardless of the umask
@@ -106,7 +106,21 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
   await rm(here, { recursive: true, force: true });
   await writeFileWhole(join(dataDir, POINTER), `${there}\n`);
   log(`PostgreSQL's account cannot access ${here}; its data is in ${there}`);
-  return there;
+  return await claim(there, dataDir);
+}
+
+/** A copy of a data folder names the same cluster, and must not change it. A folder that was moved keeps it. */
+async function claim(home: string, dataDir: string): Promise<string> {
+  const note = join(home, "data-folder");
+  const user = await realpath((await readKept(note))?.trim() || dataDir).catch(() => undefined);
+  const own = await realpath(dataDir);
+  if (user !== undefined && user !== own && (await readKept(join(user, POINTER)))?.trim() === home)
+    throw new Error(
+      `${dataDir} is a copy of ${user}, and both name the database in ${home}. To move the installation, rename the original folder. To copy it, use myriarchd backup and restore`,
+    );
+  await makeFolder(home, 0o755);
+  await writeFileWhole(note, `${own}\n`);
+  return home;
 }
 
 const reaches = ({ uid, gid }: Account, folder: string): Promise<boolean> =>

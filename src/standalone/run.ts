@@ -39,7 +39,16 @@ import { ADMIN, openInstallation, tokenWarnings } from "./credentials.ts";
 import { withDatabase } from "./database.ts";
 import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, startServer } from "./programs.ts";
 import { prepareSecrets } from "./secret-files.ts";
-import { checkFolder, checkNoReturn, readState, refused, saveState, type Flags, type State } from "./state.ts";
+import {
+  checkCluster,
+  checkFolder,
+  checkNoReturn,
+  readState,
+  refused,
+  saveState,
+  type Flags,
+  type State,
+} from "./state.ts";
 import { checkUrls } from "./urls.ts";
 import { welcomeText } from "./welcome.ts";
 import { logOutput } from "../files/log-output.ts";
@@ -92,12 +101,13 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
 }
 
 /** Everything is checked before the options are saved, so that a mistyped one is not remembered. */
-async function makePlan({ path, ports }: DataFolder, flags: Flags): Promise<Plan> {
+async function makePlan({ path, ports }: DataFolder, flags: StandaloneOptions): Promise<Plan> {
   const layout = layoutOf(path);
   const state = await readState(layout, flags);
   const settings = await readSettings(layout.settings);
   const external = externalServices(settings, process.env);
   checkNoReturn(state, external, layout);
+  if (flags.server && !external.database && state.installation !== undefined) await checkCluster(layout);
   await endLeftovers(layout.serverConfig, layout.depotConfig);
   if (!existsSync(join(path, "ports.json"))) await choosePorts(ports);
   const loopback = async (name: string, wanted?: number) => `127.0.0.1:${await ports.take(name, wanted)}`;

@@ -2,13 +2,14 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { hostname } from "node:os";
-import { relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { parseDocument } from "yaml";
 import { z } from "zod";
 import { originOf, type External, type Layout } from "../domain/config/standalone.ts";
 import { failure } from "../domain/errors.ts";
 import { shellWord } from "../domain/shell-word.ts";
 import { readKept, readRebuildable, writeFileWhole } from "../embedded/files.ts";
+import { movedHome } from "../embedded/postgres-files.ts";
 
 const schema = z.object({
   git: z.string().optional(),
@@ -44,6 +45,16 @@ export async function checkFolder({ folder, state, restoring }: Layout): Promise
   const other = entries.find((entry) => entry.isDirectory() && !["logs", "lost+found"].includes(entry.name));
   if (other !== undefined)
     throw refused(`--data: ${folder} is no standalone installation, and contains ${other.name}/; use a new folder`);
+}
+
+/** Comes before PostgreSQL's start, which would create an empty cluster where the operator must put the real one. */
+export async function checkCluster({ folder }: Layout): Promise<void> {
+  const moved = await movedHome(folder);
+  const homes = [join(folder, "postgres"), ...(moved !== undefined && process.getuid?.() === 0 ? [moved] : [])];
+  if (homes.some((home) => existsSync(join(home, "data")))) return;
+  throw refused(
+    `database: ${moved ?? homes[0]} is missing, or belongs to another account. To move an installation, use myriarchd backup and restore`,
+  );
 }
 
 /** `otherwise` is the remedy without a backup. */

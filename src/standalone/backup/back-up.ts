@@ -12,7 +12,7 @@ import { copyDatabase } from "../../embedded/temporal-file.ts";
 import { dumpDatabase, type Dump } from "../../store/dump.ts";
 import { checkInstallation } from "../credentials.ts";
 import { withDatabase } from "../database.ts";
-import { checkFolder, readState } from "../state.ts";
+import { checkCluster, checkFolder, readState } from "../state.ts";
 import { isInside, isLeftOut, visitPaths } from "./contents.ts";
 import { DUMP, MANIFEST, type Manifest } from "./manifest.ts";
 import { writeArchive } from "./pack.ts";
@@ -99,6 +99,7 @@ async function dump(layout: Layout, installation: string, target: string, log: L
   // Root would leave files that the owner's next start cannot open.
   if (uid !== process.getuid?.())
     throw new Error(`the installation is stopped, so only its own account (uid ${uid}) can back it up`);
+  await checkCluster(layout);
   const folder = await openDataFolder(layout.folder, log, "--data");
   let postgres: Postgres | undefined;
   try {

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -91,6 +91,15 @@ test("a backup by the released recipe restores to another path, and leaves the o
   await restore(at("released"), at("myriarch-backup.tar"), log);
   expect(await expectRestored("released")).toBe(OLDEST_MAJOR);
   expect(await factsOf("myriarch-data")).toMatchObject({ isPaused: false, tokens: [{ owner: "later" }] });
+});
+
+test("a plain copy of the data folder neither shares the database nor gets an empty one", async () => {
+  await cp(at("myriarch-data"), at("copy"), { recursive: true, filter: (path) => !path.endsWith("/postgres") });
+  const cause = at(process.getuid?.() === 0 ? "myriarch-data" : "copy/postgres");
+  await expect(backUp(at("copy"), at("copy.tar.gz"), log)).rejects.toThrow(cause);
+  await rm(at("copy/postgres-moved-to"), { force: true });
+  await expect(backUp(at("copy"), at("copy.tar.gz"), log)).rejects.toThrow(at("copy/postgres"));
+  expect(existsSync(at("copy/postgres"))).toBe(false);
 });
 
 test("neither command writes over a file", async () => {
