@@ -45,6 +45,7 @@ export const blankRecord = (
   credential: credential.name,
   credentialLabels: credential.labels,
   hostCredential: credential.own?.host ?? null,
+  serverAddress: null,
   hostName: "",
   serviceName: "",
   version: "",
