@@ -66,6 +66,25 @@ test.each([
   expect(applied.objects.map(({ name }) => name).toSorted()).toEqual(["a-web", "b-web", "base"]);
 });
 
+test.each<[string, Partial<Team>, boolean]>([
+  ["the rules stay", {}, false],
+  ["both teams' patterns match it", { fleets: ["*"] }, false],
+  ["an admin lets the rule only warn", { warnOnly: ["names"] }, true],
+])("another team asks for a deleted fleet's name while %s", (_, rules, isTaken) => {
+  const taking = [base(), A_WEB, fleet("b-web", { x: "y" }, {}, "a")];
+  for (const revisions of [[taking], [[base(), A_WEB], taking]]) {
+    const { objects, issues } = play(revisions, withA(rules), play([]));
+    expect(issues).toContainEqual(expect.objectContaining({ code: "name_not_allowed", name: "b-web" }));
+    expect(objects.some(({ name, source }) => name === "b-web" && source.file.startsWith("a/"))).toBe(isTaken);
+  }
+});
+
+test("an admin hands a deleted fleet's name to another team by changing both teams' patterns", () => {
+  const teams = OWNERSHIP.teams.map((it) => ({ ...it, fleets: it.name === "a" ? ["a-*", "b-web"] : ["b-db"] }));
+  const taking = [base(), A_WEB, fleet("b-web", { x: "y" }, {}, "a")];
+  expect(found(play([taking], { ...OWNERSHIP, teams }, play([[base(), A_WEB]])))).toEqual([]);
+});
+
 describe("a withheld team", () => {
   const bad = [fleet("a-web", { team: "a" }, { version: { target: "0.162.0" } }), TAKER, B_WEB];
 
