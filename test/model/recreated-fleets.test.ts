@@ -1,9 +1,9 @@
-/** A fleet is deleted from Git, and its name returns. */
-import { beforeEach, expect, test } from "vitest";
+/** A fleet is deleted from Git or renamed, and its name returns. */
+import { beforeEach, describe, expect, test } from "vitest";
 import { readFleet } from "../../src/store/rollout/rollouts.ts";
 import { applySnapshot } from "../support/worlds/rollout-world.ts";
 import { useDatabase, type Database } from "./support/database.ts";
-import { APPROVED, helpersOf } from "./support/examples.ts";
+import { APPROVED, ASKS_FIRST, helpersOf, must } from "./support/examples.ts";
 import { EDGE, objectsOf, type Fleet } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
@@ -106,4 +106,94 @@ test("the deleted fleet's hosts keep their stop", async () => {
   await push(NEW, { ...OLD, fleet: "rim", batch: 102 });
   expect(world.newestOf("rim")?.state).toBe("paused");
   expect(count({ batch: 102 })).toBe(1);
+});
+
+const LEGACY: Fleet = { ...OLD, fleet: "legacy", batch: 101 };
+const batchesOf = (fleet: string) => world.hostsOf(fleet).map(({ config }) => config?.batch);
+
+describe.each(["two commits", "one commit"])("a fleet is renamed and its name is reused in %s", (how) => {
+  async function reuse(legacy = LEGACY): Promise<void> {
+    if (how === "two commits") await push(legacy);
+    await push(NEW, { ...legacy, selectorOf: "edge" });
+    expect(await join("b")).toEqual([200]);
+  }
+
+  test.each(["open", "aborted"])("its rollback leaves the new fleet and its %s rollout alone", async (state) => {
+    const on = world.newest;
+    await join("a");
+    await reuse();
+    await world.commit({ batch: 201 });
+    await world.commit({ batch: 202, policy: ASKS_FIRST });
+    if (state === "aborted") await accept("abort");
+    const readNew = async () => [await readFleet(database.pool, "edge"), world.newest, batchesOf("edge")];
+    const before = await readNew();
+    if (state === "open") expect(await world.rollBackFleet("legacy")).toBe(true);
+    else await accept("rollback", { on });
+    expect(batchesOf("legacy")).toEqual([100, 100, 100]);
+    expect(await join("a")).toEqual([100]);
+    expect(await readNew()).toEqual(before);
+    expect(await world.control("retry", { on })).toMatchObject({ code: "control_conflict" });
+    expect(await world.rollBackFleet("edge", 0)).toBe(true);
+    expect([batchesOf("edge"), count({ batch: 100 })]).toEqual([[200], 4]);
+  });
+
+  test("its running rollback finishes, and does not delay the new fleet", async () => {
+    const [on, slow] = [world.newest, must(world.hosts[0])];
+    await world.setBehavior(slow, "slow");
+    await accept("rollback");
+    await reuse();
+    await world.commit({ batch: 201 });
+    const stateOf = () => world.rollouts.find(({ fleet, n }) => fleet === on?.fleet && n === on.n)?.state;
+    expect([stateOf(), batchesOf("edge")]).toEqual(["rolling_back", [201]]);
+    await world.setBehavior(slow, "ok");
+    expect([stateOf(), batchesOf("legacy")]).toEqual(["rolled_back", [100, 100]]);
+    expect([await join("a"), await join("b")]).toEqual([[100], [201]]);
+  });
+
+  test("its paused change stays paused, and can be rolled back", async () => {
+    await push(BAD);
+    await accept("pause");
+    await reuse({ ...BAD, fleet: "legacy" });
+    expect([world.newestOf("legacy")?.state, count({ batch: 102 })]).toEqual(["paused", 1]);
+    expect(await world.rollBackFleet("legacy")).toBe(true);
+    expect(batchesOf("legacy")).toEqual([101, 101]);
+  });
+
+  test("it can be rolled back after a revert", async () => {
+    await reuse();
+    await world.commit({ batch: 201 });
+    await push({ ...LEGACY, fleet: "edge" });
+    expect(await world.rollBackFleet("edge")).toBe(true);
+    expect(await join("a")).toEqual([100]);
+    expect([count({ batch: 100 }), count({ batch: 201 })]).toEqual([3, 1]);
+  });
+});
+
+test.each([200, 201])(
+  "a name's second fleet does not take the first one's rollouts to a new name (%i)",
+  async (batch) => {
+    await push(LEGACY);
+    await push(NEW, LEGACY);
+    await join("b");
+    await world.commit({ batch });
+    await world.commit({ fleet: "rim" });
+    expect(await world.rollBackFleet("legacy")).toBe(true);
+    expect([batchesOf("legacy"), await join("b")]).toEqual([[100, 100], [batch]]);
+  },
+);
+
+test("a new fleet that takes a host from the renamed one keeps its own rollout when that one is rolled back", async () => {
+  await push({ ...LEGACY, sites: ["a", "b"] });
+  await join("b");
+  await push(NEW, LEGACY);
+  expect(await world.rollBackFleet("legacy")).toBe(true);
+  expect([batchesOf("legacy"), batchesOf("edge")]).toEqual([[100, 100], [200]]);
+});
+
+test("a new host of a split-off fleet gets nothing from a new fleet with its source's name", async () => {
+  const part: Fleet = { ...OLD, fleet: "part", priority: 1, batch: 102, policy: ASKS_FIRST };
+  await push({ ...OLD, batch: 101 }, part);
+  await push(part);
+  await push(NEW, part);
+  expect([await join("b"), await join("a")]).toEqual([[200], [101]]);
 });

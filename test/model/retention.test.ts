@@ -116,6 +116,16 @@ test("retention keeps a stop, even after the fleet is renamed", async () => {
   expect(running()).toEqual(["0.160.0 103"]);
 });
 
+test("retention keeps the last rollouts of a renamed fleet, however many follow under its former name", async () => {
+  await configure(101, 102, 103);
+  await world.commit({ fleet: "renamed", sites: ["a"] });
+  await world.push({ fleets: [{ ...world.head, fleet: "edge", sites: ["b"] }, world.head] });
+  await world.join({ site: "b" });
+  await configure(201, 202);
+  await prune();
+  expect(await rollouts()).toEqual([2, 3, 4, 5]);
+});
+
 test("retention removes deleted hosts and superseded attempts from a catch-up", async () => {
   const [gone, flaky] = [host(0), host(1)];
   await world.setConnected(gone, false);

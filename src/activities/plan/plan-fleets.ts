@@ -30,6 +30,7 @@ import { writePlans, type PlannedFleet } from "./plan-write.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { isReplaced } from "../../store/gitops/replace-snapshot.ts";
+import { readRenamed } from "./plan-recreated.ts";
 import { notifyNamesakes } from "./plan-namesakes.ts";
 
 /** Planning itself starts no workflow and never waits. */
@@ -81,9 +82,30 @@ export async function planAll(
   const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [], failures };
   const explainLoss = createLossExplainer(snapshot, agents, assigned);
   const planned = { commit: snapshot.commit, generation: snapshot.generation, head: snapshot };
-  const context = { ...planned, successors, proven, fleets, configs, assigned, explainLoss, report, isolation };
+  const renamed = await readRenamed(pool, work, planned, proven);
+  for (const name of renamed.keys()) fleets.delete(name);
+  const context = {
+    ...planned,
+    renamed,
+    successors,
+    proven,
+    fleets,
+    configs,
+    assigned,
+    explainLoss,
+    report,
+    isolation,
+  };
   await releaseHosts(deps, opened, context);
-  await planChunks(deps, chunksOf(work.filter(({ fleet }) => !isolation.hasFailed(fleet.name))), context, beat);
+  // A renamed fleet must take over its state before the new fleet of its former name drops that state.
+  for (const isReused of [false, true]) {
+    for (const [name, heir] of renamed)
+      if (isolation.hasFailed(heir))
+        await isolation.fail(name, `fleet ${heir}, which had this name, must be planned first`);
+    const isDue = ({ fleet: { name } }: FleetWork): boolean =>
+      renamed.has(name) === isReused && !isolation.hasFailed(name);
+    await planChunks(deps, chunksOf(work.filter(isDue)), context, beat);
+  }
   await isolation.recover(isInScope);
   await unassign(deps, context);
   await notifyNamesakes(deps, snapshot, agents, assigned);

@@ -13,7 +13,7 @@ import type { Db } from "../../store/database.ts";
 import { readBakingHosts, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
 import { readChanges, readStops } from "../../store/rollout/rollout-change.ts";
-import type { FleetRow } from "../../store/rollout/rollouts.ts";
+import { splitBaseline, type FleetRow } from "../../store/rollout/rollouts.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { readOpenLosses } from "../../store/data-flow/flow-losses.ts";
 import type { Loss } from "../../domain/data-flow/gate/losses.ts";
@@ -129,13 +129,13 @@ async function readReceived(
  * count as newcomers, and a new host gets the source fleet's last known good state.
  */
 function baselineAfter({ name, seenCommit, baseline }: FleetRow, [source]: readonly FleetRow[]): FleetRow["baseline"] {
-  return seenCommit === null && source?.baseline ? { ...source.baseline, fleet: name, version: null } : baseline;
+  return seenCommit === null && source?.baseline ? splitBaseline(source.baseline, name) : baseline;
 }
 
-const takenFrom = ({ name, nextN, baseline, plannedKey, formerNames }: FleetRow): Partial<FleetRow> => ({
+const takenFrom = ({ name, firstN, nextN, baseline, plannedKey, formerNames }: FleetRow): Partial<FleetRow> => ({
   baseline,
   plannedKey,
-  formerNames: { ...formerNames, [name]: nextN - 1 },
+  formerNames: nextN > firstN ? { ...formerNames, [name]: nextN - 1 } : { [name]: 0, ...formerNames },
 });
 
 /** If a commit gave this fleet all its hosts from other fleets, returns those fleets, the largest contributor first. */
@@ -150,16 +150,23 @@ function summarize(
   last: readonly EarlierRollout[],
   inGit: ReadonlySet<string>,
 ): Pick<FleetHistory, "active" | "newest" | "pause" | "awaits"> {
-  const ending = last.find(({ fleet, state }) => !isFinalState(state) && !inGit.has(fleet));
+  const ending = last.find(
+    ({ fleet, state, isNameReused }) => !isFinalState(state) && (isNameReused || !inGit.has(fleet)),
+  );
   const replaced = last.find(({ wantedKey }) => wantedKey === row.plannedKey);
-  const active = own === undefined || isFinalState(own.state) ? null : own;
   return {
-    // No change queues behind the rollout of a deleted fleet.
-    active: active !== null && active.n < row.firstN ? { ...active, onNewChange: "supersede" } : active,
+    active: activeOf(row, own),
     newest: last[0] === undefined ? null : { ...last[0], config: configOf(last[0]) },
     pause: replaced === undefined ? null : inheritedPauseOf(replaced),
     awaits: ending === undefined ? null : `${ending.fleet}/${ending.n}`,
   };
+}
+
+/** No change queues behind the rollout of an earlier fleet of the same name, or waits for its rollback. */
+function activeOf({ firstN }: FleetRow, open: EarlierRollout | undefined): FleetHistory["active"] {
+  if (open === undefined || isFinalState(open.state)) return null;
+  if (open.n >= firstN) return open;
+  return open.ending === null ? { ...open, onNewChange: "supersede" } : null;
 }
 
 function configOf(rollout: EarlierRollout): NonNullable<NewestRollout["config"]> {

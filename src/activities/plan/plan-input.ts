@@ -47,7 +47,7 @@ export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
 export type InputContext = PlannedSnapshot & {
   successors: ReadonlyMap<string, string>;
   proven: ProvenSnapshots;
-  /** Names of all fleets of the commit. */
+  /** Names of all fleets of the commit, except the keys of `renamed`. */
   fleets: ReadonlySet<string>;
   /** Every desired configuration. */
   configs: Configs;
@@ -236,7 +236,7 @@ function toPlanInput(
 ): PlanInput {
   const rollback = hosts
     .map(({ agent }) => facts.origins.get(agent.uid)?.owed)
-    .find((owed) => owed?.isOpen === true && owed.fleet !== fleet.name);
+    .find((owed) => owed?.isOpen === true && (owed.fleet !== fleet.name || owed.n < row.firstN));
   const isEphemeral = forgetAfterMsOf(fleet) !== null;
   // Waves then finish one failure domain before they start the next.
   const domains = new Map(

@@ -14,6 +14,7 @@ import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { fleets as fleetsOf, type Objects } from "../../domain/gitops/snapshot.ts";
 import { countHiddenFleets, visibleRisks } from "../../domain/teams/visible-plan.ts";
+import { readRenamed } from "./plan-recreated.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { leadersOf, upstreamOf } from "../../domain/promotion/follows.ts";
@@ -134,12 +135,15 @@ async function previewFleets(
   const shown = new Set(names.filter((name) => isWithin(visible, name)));
   const { work, configs } = await renderAll(snapshot, await readChoices(tx), agents, assigned, () => undefined, shown);
   await noteMissing(work, (pairings) => missingIn(tx, pairings, configs));
+  const planned = { commit: commit ?? UNCOMMITTED, head: snapshot };
+  const proven = createProvenSnapshots();
+  const renamed = await readRenamed(tx, work, planned, proven);
   const context = {
-    commit: commit ?? UNCOMMITTED,
-    head: snapshot,
+    ...planned,
+    renamed,
     successors: findSuccessors(agents),
-    proven: createProvenSnapshots(),
-    fleets: new Set(names),
+    proven,
+    fleets: new Set(names.filter((name) => !renamed.has(name))),
     configs,
     drops: new Map([...(await readOpenDrops(tx)), ...marks.map(({ fleet, drop }) => [fleet, dropText(drop)] as const)]),
     now,

@@ -55,7 +55,8 @@ export async function writePlans(
   await writeDesired(tx, desired, now);
   // Copy freezes first, so that a new or refreshed rollout shows its freeze from the start.
   const entries = await copyFreezes(tx, planned);
-  for (const { row, isRecreated } of planned) if (isRecreated) entries.push(await forgetDeletedFleet(tx, row, now));
+  for (const { row, isRecreated } of planned)
+    if (isRecreated) entries.push(await forgetDeletedFleet(tx, row, commit, now));
   await settleHosts(
     tx,
     planned.flatMap(({ decided }) => decided.settled),

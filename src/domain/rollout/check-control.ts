@@ -41,8 +41,8 @@ export type ControlView = {
   failedReturns?: number;
   /** False if Git no longer specifies this rollout's change. */
   isCurrent?: boolean;
-  /** The rollout's fleet was deleted, and a new fleet has its name. */
-  isOfDeletedFleet?: boolean;
+  /** What became of the rollout's fleet, if a new fleet has its name. */
+  earlierFleet?: "renamed" | "deleted" | null;
   /** Set if the rollout has ended and all its hosts have since moved to other fleets. Names one of those fleets. */
   movedTo?: string | null;
   isRevert?: boolean;
@@ -78,8 +78,10 @@ const APPLY: Verdict = { do: "apply" };
 
 /** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
 export function checkControl(view: ControlView, ask: RequestedControl): Verdict {
-  // Either would give the new fleet the deleted one's last known good state.
-  if (view.isOfDeletedFleet === true && (ask.control === "rollback" || ask.control === "retry"))
+  const { earlierFleet = null } = view;
+  const isRollback = ask.control === "rollback" || retriesRollback(view, ask);
+  // A rollback follows a renamed fleet. A retry would act on the fleet that has the name now.
+  if (isRollback ? earlierFleet === "deleted" : ask.control === "retry" && earlierFleet !== null)
     return conflict("this rollout belongs to an earlier fleet of the same name; change its hosts in Git instead");
   if (isFinalState(view.state)) return checkFinal(view, ask);
   return CHECKS[ask.control](view, ask);

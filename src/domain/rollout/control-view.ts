@@ -33,7 +33,7 @@ export type ControlFacts = Pick<
   | "returning"
   | "failedReturns"
   | "isCurrent"
-  | "isOfDeletedFleet"
+  | "earlierFleet"
   | "movedTo"
   | "isRevert"
   | "undoneBy"

@@ -12,6 +12,7 @@ import { readKept, readStreams } from "../data-flow/flow-streams.ts";
 import { IN_FLIGHT_PHASES } from "../rollout/counts.ts";
 import { lastOfferAt } from "../rollout/last-offer.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
+import { isOfEarlierFleet } from "../rollout/slots.ts";
 import { checkUpdatedHosts } from "../rollout/updated-hosts-check.ts";
 
 const PASS: GateVerdict = { is: "pass" };
@@ -57,12 +58,13 @@ async function readTrafficFacts(db: Db, row: RolloutRow): Promise<Pick<QueueFact
 }
 
 /** The failure domains with an attempt in flight. A rollback ignores forward attempts, which may be stuck. */
-async function readBusyDomains(db: Db, { fleet }: RolloutRow, direction: Direction): Promise<string[]> {
+async function readBusyDomains(db: Db, { fleet, n }: RolloutRow, direction: Direction): Promise<string[]> {
   const { rows } = await db.query<{ domain: string }>(
     `select distinct coalesce((select failure_domain from wanted where host = a.host), '') as domain from attempts a
       where a.fleet = $1 and a.finished_at is null and a.phase in ${IN_FLIGHT_PHASES} and a.code is distinct from 'moved'
-        and coalesce(a.intent, '') <> all($3) and ($2 = 'forward' or a.direction = 'back')`,
-    [fleet, direction, NEW_HOST_INTENTS],
+        and coalesce(a.intent, '') <> all($3) and ($2 = 'forward' or a.direction = 'back')
+        and ${isOfEarlierFleet("a.n")} = ${isOfEarlierFleet("$4")}`,
+    [fleet, direction, NEW_HOST_INTENTS, n],
   );
   return rows.map(({ domain }) => domain);
 }

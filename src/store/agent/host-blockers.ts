@@ -12,7 +12,7 @@ export async function readHostBlockers(db: Db, host: string, now: Date): Promise
         w.fleet is null or f.change_key is distinct from f.planned_key or exists (select from attempts a join rollouts r using (fleet, n)
           where a.host = w.host and a.n > 0 and a.phase = 'pending' and r.finished_at is null) as "isWaiting",
         array(select jsonb_build_object('kind', r.kind, 'holds', r.holds, 'ending', r.ending, 'endedBy', r.ended_by) from rollouts r
-          where r.finished_at is null and (r.fleet = w.fleet
+          where r.finished_at is null and (r.fleet = w.fleet and r.next_fleet_n is null
             or r.ending = 'rollback' and exists (select from targets t where (t.fleet, t.n, t.host) = (r.fleet, r.n, w.host)))) as rollouts
        from wanted w left join fleets f on f.name = w.fleet where w.host = $1`,
     [host],

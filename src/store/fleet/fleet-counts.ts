@@ -113,7 +113,7 @@ export async function newestRollouts(db: Db): Promise<NewestRollout[]> {
            from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by phase) x) as counts, b.*,
         ${regressedTargets("r")} as regressed
        from (select distinct on (fleet) fleet, n, state, reason, created_at as "createdAt",
-           finished_at as "finishedAt" from rollouts where kind = 'change' order by fleet, n desc) r
+           finished_at as "finishedAt" from rollouts where kind = 'change' and next_fleet_n is null order by fleet, n desc) r
          cross join lateral (select ${ROLLBACK_COUNTS} from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n)) b`,
   );
   return rows;

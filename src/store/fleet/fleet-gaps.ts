@@ -27,7 +27,7 @@ export async function countGaps(db: Db, now: Date): Promise<FleetGap[]> {
          from agents a join wanted w on w.host = a.uid
            left join lateral (select n, phase, code, error, finished_at from attempts where host = a.uid and (fleet = w.fleet) is true
              order by finished_at desc nulls first limit 1) t on true
-        where ${NOT_AS_WANTED} and w.fleet not in (select fleet from rollouts where kind = 'change' and finished_at is null))
+        where ${NOT_AS_WANTED} and w.fleet not in (select fleet from rollouts where kind = 'change' and next_fleet_n is null and finished_at is null))
      select fleet, why[1] as cause, why[2] as code, count(*)::int as hosts, min(host_name) as example,
         coalesce((array_agg(why[3] order by host_name))[1], '') as note,
         count(is_new_healthy)::int as "newHosts", count(*) filter (where not is_new_healthy)::int as "newUnhealthy"

@@ -4,7 +4,7 @@
  */
 import { deleteAttemptsOf } from "../attempts/write-attempts.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
-import type { RolloutName } from "../rollout/rollout-name.ts";
+import { belongsTo, inOneSeries, type RolloutName } from "../rollout/rollout-name.ts";
 
 /**
  * Each fleet's horizon is its second-newest successful rollout, and only older rollouts are deleted. Rolling back the
@@ -21,6 +21,10 @@ const NAMED = `named as (
   union all select name || '/' || (held->>'n') from fleets
   union all select s->>'rollout' from rollouts k join horizons h on h.fleet = k.fleet and k.n >= h.n,
     jsonb_array_elements(k.earlier_stops) s)`;
+
+/** The successes of a new fleet do not move the horizon of a renamed fleet that had its name. */
+const SERVES_RENAMED = `r.next_fleet_n is not null and exists (select from fleets f where ${belongsTo("r", "f")})
+  and (select count(*) from rollouts s where ${inOneSeries("s", "r")} and s.n > r.n and s.state = 'succeeded') < 2`;
 
 const IS_IDLE = `not exists (select from attempts a where (a.fleet, a.n) = (r.fleet, r.n) and a.finished_at is null and a.phase <> 'pending')
   and not exists (select from offers o where (o.fleet, o.n) = (r.fleet, r.n) and coalesce(o.closed_at >= $1, true))`;
@@ -75,7 +79,7 @@ export async function pruneRollouts(pool: Pool, before: Date, limit: number, sig
     `with ${HORIZONS}, ${NAMED}
      select r.fleet, r.n from rollouts r join horizons h on h.fleet = r.fleet and r.n < h.n
       where r.kind = 'change' and r.finished_at < $1 and not exists (select from named x where x.name = r.fleet || '/' || r.n)
-        and not (${EXPLAINS_CATCH_UP}) order by r.finished_at, r.fleet, r.n`,
+        and not (${EXPLAINS_CATCH_UP}) and not (${SERVES_RENAMED}) order by r.finished_at, r.fleet, r.n`,
     [before],
   );
   let deleted = 0;

@@ -7,7 +7,7 @@ import { findObject, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { WantedState } from "../../domain/rollout/plan/plan-target.ts";
 import type { Db } from "../database.ts";
 import type { PlanAgent } from "../fleet/desired-state.ts";
-import { readFleet, type Baseline, snapshotIdOf } from "../rollout/rollouts.ts";
+import { type Baseline, snapshotIdOf } from "../rollout/rollouts.ts";
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => hash("sha256", bytes, "buffer");
 /** Rendered configurations, keyed by hexadecimal hash. */
@@ -80,13 +80,24 @@ async function readStates(
   const outsiders = moved.map(({ uid }) => uid).filter((uid) => homeOf(uid) !== baseline.fleet);
   const homes = new Map<string | null, BaselineStates["of"]>();
   for (const name of new Set((isSplit ? [...assigned.keys()] : outsiders).flatMap((uid) => homeOf(uid) ?? []))) {
-    const home = asking.includes(name) ? null : (await readFleet(db, name)).baseline;
+    const home = asking.includes(name) ? null : await readHomeBaseline(db, name, baseline);
     const states = await readStates(reading, home, [], [...asking, name]);
     if (states !== undefined) homes.set(name, states.of);
   }
   const own = rendererOf(snapshot, baseline, agents, configs);
   const newcomers = new Set([...outsiders, ...[...assigned.keys()].filter((uid) => homes.has(homeOf(uid)))]);
   return { of: (uid) => (homes.get(homeOf(uid)) ?? own)(uid), newcomers, configs };
+}
+
+/** The last known good state of the fleet that had this name in the commit of `at`, even if a new fleet has it now. */
+async function readHomeBaseline(db: Db, name: string, at: Baseline): Promise<Baseline | null> {
+  const { rows } = await db.query<{ baseline: Baseline | null; isReused: boolean | null }>(
+    `select baseline, first_generation > coalesce((select generation from snapshots where commit = $2),
+         (select generation from replaced_snapshots where id = $2)) as "isReused" from fleets where name = $1`,
+    [name, snapshotIdOf(at)],
+  );
+  if (rows[0]?.isReused !== true) return rows[0]?.baseline ?? null;
+  return at.source === name ? { ...at, fleet: name } : null;
 }
 
 function rendererOf(

@@ -18,6 +18,8 @@ export type EarlierRollout = RolloutName & {
    */
   onNewChange: "supersede" | "queue";
   isRevert: boolean;
+  /** A new fleet has taken the name of the rollout's fleet. */
+  isNameReused: boolean;
   hasFailedOnHosts: boolean;
   earlierStops: Stop[];
   hasLosses: boolean;
@@ -43,7 +45,7 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
   const { rows } = await db.query<EarlierRollout>(
     `select r.fleet, r.n, r.wanted_key as "wantedKey", r.state, r.holds, r.ending, r.ended_by as "endedBy",
         case when r.holds ?| '{promotion,earlier_stop}' then 'supersede' else r.policy->>'onNewChange' end as "onNewChange",
-        r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
+        r.is_revert as "isRevert", r.earlier_stops as "earlierStops", r.next_fleet_n is not null as "isNameReused",
         exists (select from flow_losses l where (l.fleet, l.n) = (r.fleet, r.n)) as "hasLosses",
         r.state = 'failed' and (select sum(count) from attempt_counts c
           where (c.fleet, c.n) = (r.fleet, r.n) and c.phase in ('failed', 'rolled_back')) > 0 is true as "hasFailedOnHosts",
@@ -83,8 +85,9 @@ export async function readNewest(
   db: Db,
   fleets: readonly string[],
 ): Promise<Map<string, { n: number; open: number | null }>> {
+  // An earlier fleet of the name may be rolling back too. `+ 0` keeps PostgreSQL on the index of open rollouts.
   const { rows } = await db.query<RolloutName & { open: number | null }>(
-    `select f.name as fleet, l.n, (select n from rollouts where fleet = f.name and kind = 'change'
+    `select f.name as fleet, l.n, (select max(n + 0) from rollouts where fleet = f.name and kind = 'change'
           and state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded')) as open
        from unnest($1::text[]) as f(name)
          join lateral (select n from rollouts where fleet = f.name and n > 0 order by n desc limit 1) l on true`,

@@ -27,17 +27,27 @@ export async function readReturned(db: Db, names: readonly string[], generation?
 }
 
 /** Drops what a deleted fleet has left under this name, apart from the columns that every plan writes. */
-export async function forgetDeletedFleet(tx: Db, { name: fleet, firstN }: FleetRow, now: Date): Promise<AuditEntry> {
-  await tx.query("update fleets set first_n = $2, proven_version = null, proven_commit = null where name = $1", [
-    fleet,
-    firstN,
-  ]);
+export async function forgetDeletedFleet(
+  tx: Db,
+  { name: fleet, firstN }: FleetRow,
+  commit: string,
+  now: Date,
+): Promise<AuditEntry> {
+  await tx.query(
+    `update fleets set first_n = $2, proven_version = null, proven_commit = null,
+        first_generation = (select generation from snapshots where commit = $3) where name = $1`,
+    [fleet, firstN, commit],
+  );
   await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
     await applyEvent(tx, catchUp, { is: "fleet_recreated" }, now);
     await endFlowRound(tx, catchUp);
     // The workflow of a held catch-up sleeps until it is signaled.
     if (isHeld(catchUp.holds)) await setNeedsSignal(tx, catchUp, true);
   });
+  await tx.query(
+    "update rollouts set next_fleet_n = $2, name_reused_at = $3 where fleet = $1 and n > 0 and next_fleet_n is null",
+    [fleet, firstN, now],
+  );
   // The new fleet would be expected to deliver what the deleted one did.
   await tx.query("delete from flow_history where fleet = $1", [fleet]);
   await tx.query("delete from fleet_delivery where fleet = $1", [fleet]);
@@ -54,4 +64,17 @@ export async function readFormerHosts(db: Db, fleet: string): Promise<string[]> 
     [fleet],
   );
   return rows.map(({ host }) => host);
+}
+
+/** The fleets that were last planned for another commit. */
+export async function readUnseen(
+  db: Db,
+  names: readonly string[],
+  commit: string,
+): Promise<{ name: string; seenCommit: string }[]> {
+  const { rows } = await db.query<{ name: string; seenCommit: string }>(
+    `select name, seen_commit as "seenCommit" from fleets where name = any($1) and seen_commit <> $2`,
+    [names, commit],
+  );
+  return rows;
 }

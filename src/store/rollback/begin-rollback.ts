@@ -16,7 +16,7 @@ import { setNeedsSignal } from "../rollout/open-rollouts.ts";
 import { readStops } from "../rollout/rollout-change.ts";
 import { endRolloutRow, proveNewest } from "../rollout/rollout-end.ts";
 import { changeRollout } from "../rollout/rollout-state.ts";
-import { readRollout, type Baseline, type RolloutRow } from "../rollout/rollouts.ts";
+import { readRollout, splitBaseline, type Baseline, type RolloutRow } from "../rollout/rollouts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import { recordStopTime } from "../rollout/stop-times.ts";
 import { findLaterHosts } from "./continue-rollback.ts";
@@ -33,7 +33,7 @@ export async function lockForRollback(tx: Db, name: RolloutName): Promise<void> 
   if (row === undefined) return;
   await lockFleetDelivery(tx, name.fleet);
   const { fleets, moved } = await readRollbackScope(tx, name);
-  const all = [...fleets, ...Object.keys(moved)];
+  const all = [...new Set([name.fleet, ...fleets, ...Object.keys(moved)])];
   await lockFleets(tx, all);
   await tx.query(
     "select from rollouts where fleet = any($1) and (finished_at is null or created_at >= $2) order by fleet, n for update",
@@ -56,7 +56,7 @@ export async function beginRollback(tx: Db, row: RolloutRow, entry: Attribution,
     "update rollouts set has_spread = $3, undecided_hosts = nullif($4::uuid[], '{}') where fleet = $1 and n = $2",
     [row.fleet, row.n, scope.hasSpread, [...undecided]],
   );
-  await tx.query("update fleets set held = null where name = $1", [row.fleet]);
+  if (scope.fleets.includes(row.fleet)) await tx.query("update fleets set held = null where name = $1", [row.fleet]);
   await changeRollout(tx, row, now);
   await withdrawBeforeStop(tx, row, "rolled back", now);
   const stops: Stop[] = [];
@@ -112,7 +112,7 @@ async function resetFleet(
   if (stops.length > 0)
     await tx.query("update fleets set received_stops = received_stops || $2 where name = $1", [fleet, jsonb(stops)]);
   if (baseline !== "kept")
-    await setBaseline(tx, fleet, baseline === "own" ? before : before && { ...before, fleet, version: null });
+    await setBaseline(tx, fleet, baseline === "own" ? before : before && splitBaseline(before, fleet));
   if (cancelsCatchUp) await cancelCatchUp(tx, fleet, now);
 }
 

@@ -3,15 +3,15 @@ import { chooseAmong, type PastRollout, type RollbackChoice } from "../../domain
 import type { Db } from "../database.ts";
 import { recallControl } from "../rollout/controls.ts";
 import { readFleet } from "../rollout/rollouts.ts";
-import { firstNumberOf, type RolloutName } from "../rollout/rollout-name.ts";
+import { belongsTo, type RolloutName } from "../rollout/rollout-name.ts";
 
 export async function chooseRollback(db: Db, fleet: string, to?: number): Promise<RollbackChoice> {
   const { rows } = await db.query<PastRollout>(
     `select r.fleet, r.n, r.state, r.ending, r.is_revert as "isRevert", r.undone_by is not null as "isUndone",
         r.state = 'succeeded' or exists (select from attempts a where (a.fleet, a.n) = (r.fleet, r.n) and a.offered_at is not null) as "hasBegun",
             r.finished_at is null and exists (select from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) and c.target_changed and c.count > 0) as "hasChangedHosts"
-       from fleets f join rollouts r on r.fleet = f.name or r.n <= (f.former_names->>r.fleet)::int
-      where f.name = $1 and r.n >= ${firstNumberOf("r.fleet")} order by r.created_at, r.n`,
+       from fleets f join rollouts r on ${belongsTo("r", "f")}
+      where f.name = $1 and r.n > 0 order by r.created_at, r.n`,
     [fleet],
   );
   const { baseline, firstN } = await readFleet(db, fleet);

@@ -95,7 +95,10 @@ const HOSTS = `select c.uid, coalesce(w.fleet = any($2), false) as "isMember", c
           from targets t where (t.fleet, t.n, t.host) = (u.fleet, u.n, c.uid))
       from unnest($3::text[], $4::int[]) with ordinality as u(fleet, n, at) order by u.at), null) as targets,
     array(select part from offers o, unnest(array[o.version, encode(o.config_hash, 'hex')]) as part
-      where o.fleet = any($6) and o.n = 0 and o.host = c.uid and o.sent_at > $5 and o.direction = 'forward' and part is not null) as "caughtUp"
+      where o.fleet = any($6::text[] || array(select jsonb_object_keys(former_names) from fleets where name = any($2)))
+        and o.n = 0 and o.host = c.uid and o.sent_at > $5 and o.direction = 'forward' and part is not null
+        and (w.fleet = any($2) or coalesce(o.sent_at < (select name_reused_at from rollouts
+          where (fleet, n) = ($3[1], $4[1]) and fleet = o.fleet), o.fleet = any($6)))) as "caughtUp"
   from agents c left join wanted w on w.host = c.uid where c.uid = any($1::uuid[])`;
 
 async function readHosts(

@@ -39,7 +39,7 @@ async function readOtherFleets(
   if (Object.keys(moved).length === 0) return [];
   const objects = baseline === null ? undefined : (await readSnapshotOf(db, snapshotIdOf(baseline)))?.objects;
   const { rows } = await db.query<RolloutName>(
-    "select fleet, n from rollouts where fleet = any($1) and n > 0 and state = 'succeeded' order by fleet, n",
+    "select fleet, n from rollouts where fleet = any($1) and n > 0 and next_fleet_n is null and state = 'succeeded' order by fleet, n",
     [Object.keys(moved)],
   );
   return Object.entries(moved).map(([name, hosts]) => ({
@@ -54,7 +54,7 @@ async function readOtherFleets(
 async function readRivals(db: Db, { moved }: RollbackScope, returning: ReadonlySet<string>): Promise<RolloutName[]> {
   if (returning.size === 0) return [];
   const { rows } = await db.query<RolloutName>(
-    `select fleet, n from rollouts r where fleet = any($1) and n > 0 and finished_at is null
+    `select fleet, n from rollouts r where fleet = any($1) and n > 0 and next_fleet_n is null and finished_at is null
         and exists (select from targets t where (t.fleet, t.n) = (r.fleet, r.n) and t.host = any($2::uuid[])) order by fleet`,
     [Object.keys(moved), [...returning]],
   );

@@ -6,7 +6,7 @@ import type { Downgrades } from "../../domain/rollout/rollback-target.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import type { FleetRow } from "./rollouts.ts";
-import type { RolloutName } from "./rollout-name.ts";
+import { inOneSeries, type RolloutName } from "./rollout-name.ts";
 
 const ofUpdater = (collector: string, value: string): string => `(select ${value} from agents up
   where up.collector_uid = ${collector}.uid and up.link = 'linked' order by up.connected desc, up.last_seen_at desc limit 1)`;
@@ -64,7 +64,8 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
       'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused',
       'needsAdmin', exists (select from attempts d where d.host = a.host and d.code = 'destination_not_allowed' and d.finished_at >= a.since),
       'failure', case when a.direction = 'back' then a.failure_class end,
-      'isNewest', not exists (select from rollouts l where l.fleet = t.fleet and l.n > t.n))
+      'isNewest', not exists (select from rollouts l join rollouts r on ${inOneSeries("l", "r")}
+        where (r.fleet, r.n) = (t.fleet, t.n) and l.n > t.n))
     from attempts a join agents c on c.uid = a.host, lateral (
       select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
           bool_or(b.intent is null and b.direction = 'forward' and b.step_back is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced

@@ -89,7 +89,7 @@ export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): P
   const { rows } = await tx.query<{ host: string }>(
     `select host from attempts where fleet = $1 and n = 0 and phase = 'pending' and since = $2
         and (exists (select from fleets where name = $1 and (held is not null or change_key <> planned_key))
-          or exists (select from rollouts where fleet = $1 and n > 0 and finished_at is null))`,
+          or exists (select from rollouts where fleet = $1 and n > 0 and next_fleet_n is null and finished_at is null))`,
     [fleet, now],
   );
   await changeAttempts(

@@ -115,7 +115,7 @@ export async function isStillRun(db: Db, name: RolloutName): Promise<boolean> {
       `select (c.version = $3 or c.remote_config_hash = t.to_config_hash) is true as "isExact", encode(c.remote_config_hash, 'hex') as config
          from agents c left join targets t on (t.fleet, t.n, t.host) = ($1, $2, c.uid)
         where c.uid in (select host from targets where fleet = $1 and n = $2 union select host from wanted where fleet = $1)
-          and (t.host is not null or c.first_seen_at > (select created_at from rollouts where fleet = $1 and n = $2))
+          and (t.host is not null or c.first_seen_at > (select created_at from rollouts where fleet = $1 and n = $2 and next_fleet_n is null))
         order by 1 desc, c.uid = any($4::uuid[]) desc, t.ord desc limit $5`,
       [name.fleet, name.n, version, configs.flatMap(({ hosts }) => hosts.slice(0, 1)), 2 * SAMPLE],
     );

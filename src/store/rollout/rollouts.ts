@@ -42,7 +42,7 @@ import { countFailedReturns } from "../rollback/failed-returns.ts";
 import { isStillRun } from "./rollout-change.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
-import type { RolloutName } from "./rollout-name.ts";
+import { belongsTo, inOneSeries, type RolloutName } from "./rollout-name.ts";
 
 export type RolloutRow = {
   fleet: string;
@@ -343,15 +343,18 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
            and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as unsuccessful,
        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and n = $2 and direction = 'back'
            and phase in ${IN_FLIGHT_PHASES}) as returning,
-       $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
+       $2 = 0 or not exists (select from rollouts o where ${inOneSeries("o", "r")} and o.kind = 'change' and o.n > $2) as newest,
        $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent",
-        $2 > 0 and exists (select from fleets where name = $1 and first_n > $2) as "isOfDeletedFleet",
-        (select undone_by from rollouts where fleet = $1 and n = $2) as "undoneBy",
-        ${hasEnded} and exists (select from rollouts o join fleets f on f.name = o.fleet where o.n > 0 and o.undone_by is null
-          and (o.fleet = $1 and o.n > $2 or o.fleet <> $1 and (f.former_names->>$1)::int >= $2)
+        case when r.next_fleet_n is null then null
+          when exists (select from fleets f where ${belongsTo("r", "f")}) then 'renamed' else 'deleted' end as "earlierFleet",
+        r.undone_by as "undoneBy",
+        ${hasEnded} and exists (select from fleets f join rollouts o on o.fleet = any(f.name || array(select jsonb_object_keys(f.former_names)))
+          where ${belongsTo("r", "f")} and ${belongsTo("o", "f")} and o.n > 0 and o.undone_by is null
+          and case when o.fleet = $1 then o.n > $2 else o.created_at > r.created_at end
           and exists (select from attempt_counts c where (c.fleet, c.n) = (o.fleet, o.n) and c.was_offered)) as "isOvertaken",
        (select min(w.fleet) from targets t join wanted w on w.host = t.host where ${hasEnded} and t.fleet = $1 and t.n = $2
-         having bool_and(w.fleet <> $1)) as "movedTo"`,
+         having bool_and(w.fleet <> $1)) as "movedTo"
+       from rollouts r where r.fleet = $1 and r.n = $2`,
     [row.fleet, row.n, row.wantedKey, row.state === "rolled_back"],
   );
   const facts: ControlFacts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
@@ -472,7 +475,16 @@ export type Baseline = {
   hasRun: boolean;
   /** Git has changed the fleet since, while it had no host to prove the change. */
   hasUnprovenChange?: true;
+  /** For a fleet that was split off: the fleet for which the commit is known to be good. */
+  source?: string;
 };
+/** What a fleet inherits from the fleet that it is split off from. */
+export const splitBaseline = (from: Baseline, fleet: string): Baseline => ({
+  source: from.fleet,
+  ...from,
+  fleet,
+  version: null,
+});
 export const snapshotIdOf = ({ commit, replaced }: Baseline): string => replaced ?? commit;
 
 /**

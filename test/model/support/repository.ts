@@ -32,6 +32,8 @@ export type Fleet = Config & {
   policy: Policy;
   /** The values of the label `site` that the fleet selects. Default: every host. */
   sites?: string[];
+  /** Selectors differ by fleet, even for equal sites. This takes that of another fleet. */
+  selectorOf?: string;
   priority?: number;
   isEphemeral?: boolean;
   /** The receiver's address, which may be a reference. */
@@ -94,9 +96,11 @@ const collectorConfig = ({ batch, sampling, endpoint }: Config & Pick<Fleet, "en
   service: { pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } },
 });
 
-const fleetSpec = ({ fleet, version, sites, priority, follows, isEphemeral }: Fleet): object => ({
+const fleetSpec = ({ fleet, selectorOf = fleet, version, sites, priority, follows, isEphemeral }: Fleet): object => ({
   // `In` needs at least one value.
-  selector: sites ? { matchExpressions: [{ key: "site", operator: "In", values: [...sites, `only-${fleet}`] }] } : {},
+  selector: sites
+    ? { matchExpressions: [{ key: "site", operator: "In", values: [...sites, `only-${selectorOf}`] }] }
+    : {},
   priority,
   blueprint: fleet,
   version: { target: version },
