@@ -83,8 +83,9 @@ test("finds every call that a text search finds", () => {
       .split("\n")
       .flatMap((text, i) => (/\.query[<(]/.test(text) ? [{ file, line: i + 1 }] : [])),
   );
-  // The one other call is a Temporal query.
+  // The other calls are Temporal queries.
   expect(calls.filter(({ file, line }) => !found.has(`${file}:${line}`)).map(({ file }) => file)).toEqual([
+    "api/temporal/rollout-controls.ts",
     "api/temporal/rollout-controls.ts",
   ]);
 });
