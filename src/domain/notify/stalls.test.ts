@@ -64,3 +64,15 @@ test.each<[Facts, string[]]>([
   [{ restore: "detected" }, ["-restore_detected"]],
   [{ restore: "checking" }, []],
 ])("%j for an hour notifies %j", (facts, expected) => expect(notified([60, facts], [5, {}])).toEqual(expected));
+
+test("a restart does not postpone the notification of a failing Git sync", () => {
+  const failedAt = (minute: number) =>
+    ({ git: { errorCode: "sync_failed", checkedAt: new Date(minute * 60_000) } }) as Facts;
+  const restart: Parameters<typeof notified> = [
+    [3, failedAt(0)],
+    [2, null],
+    [0.5, { ...failedAt(2), outage: "no_worker" }],
+  ];
+  expect(notified(...restart)).toEqual([]);
+  expect(notified(...restart, [0.25, failedAt(5.5)])).toEqual(["+sync_failed"]);
+});

@@ -61,7 +61,7 @@ const RULES = {
   invalid_revision: { ended: "The latest commit is valid again", path: "/#/git" },
   team_violation: { ended: "Changes are no longer withheld", path: "/#/git" },
   fleet_broken: { ended: "Planning no longer fails", path: "/" },
-  change_held: { ended: "No change is blocked anymore", path: "/" },
+  change_held: { ended: "This fleet has no blocked change anymore", path: "/" },
   restore_detected: { ended: "The pause for a restored database has ended", path: "/" },
 } satisfies Record<string, Rule>;
 export type StallCause = keyof typeof RULES;
@@ -97,16 +97,17 @@ export function followStalls(before: readonly OpenStall[], found: readonly Stall
     if (isRecent(it) || !Object.hasOwn(RULES, it.cause)) changes.open.push(it);
     else if (it.isNotified) changes.ended.push(it);
   }
-  for (const [key, { detail, confirmedMs = nowMs, ...subject }] of present) {
-    // Time in which no server ran does not count toward a notification.
-    const known = before.find((it) => it.key === key && (it.isNotified || isRecent(it)));
+  for (const [key, { detail, confirmedMs, ...subject }] of present) {
+    // Time in which no server ran does not count toward a notification, unless a later test must confirm the stall.
+    const isTested = confirmedMs !== undefined;
+    const known = before.find((it) => it.key === key && (it.isNotified || isTested || isRecent(it)));
     const { start } = STALL_RULES[subject.cause];
     const it = { ...subject, key, sinceMs: known?.sinceMs ?? nowMs, seenMs: nowMs };
-    const isExplained = key !== WORKFLOWS_KEY && present.has(WORKFLOWS_KEY);
+    const isExplained = !isTested && key !== WORKFLOWS_KEY && present.has(WORKFLOWS_KEY);
     if (known?.isNotified === true) changes.open.push({ ...known, seenMs: nowMs });
     else if (start === undefined) changes.open.push({ ...it, isNotified: true });
     else if (!isExplained) {
-      const isDue = confirmedMs - it.sinceMs >= start.afterMs;
+      const isDue = (confirmedMs ?? nowMs) - it.sinceMs >= start.afterMs;
       changes.open.push({ ...it, isNotified: isDue });
       if (isDue) changes.started.push({ ...it, detail });
     }
