@@ -252,5 +252,12 @@ async function whyUnfinished(tx: Db, hasGit: boolean): Promise<string | undefine
   );
   if (rows.length === 0) return undefined;
   const names = rows.map(({ name }) => name).join(", ");
-  return `the newest change of ${names} is not planned yet; wait a moment, or abort the older rollout that blocks it`;
+  const rollbacks = await tx.query<Name>(
+    "select fleet, n from rollouts where finished_at is null and ending = 'rollback' order by fleet, n",
+  );
+  const advice =
+    rollbacks.rowCount === 0
+      ? "abort the older rollout that blocks it"
+      : `let the rollback of ${rollbacks.rows.map(nameOf).join(", ")} finish first: if it is paused, run myrctl resume FLEET/N`;
+  return `the newest change of ${names} is not planned yet; wait a moment, or ${advice}`;
 }
