@@ -109,6 +109,10 @@ export const SERVER = {
     cause: "PostgreSQL is down, unreachable or out of connections.",
     advice: "Restore PostgreSQL. The servers reconnect automatically.",
   },
+  database_full: {
+    cause: "PostgreSQL cannot write, so even a pause may not be stored.",
+    advice: "Free some space, and repeat the request. Never delete files in PostgreSQL's folder.",
+  },
   temporal_unavailable: {
     cause: "Temporal is down or unreachable.",
     advice: "Follow the [runbook](../operate/troubleshooting.md#temporal-is-down).",

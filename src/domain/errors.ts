@@ -177,6 +177,13 @@ export const ERRORS = {
     tell: "operator",
     says: () => "the database is unavailable; work resumes when it is back",
   },
+  database_full: {
+    status: 503,
+    handling: "retry",
+    tell: "operator",
+    says: () =>
+      "the database's disk is full; free some space and repeat the request, or stop the server to stop all offers",
+  },
   temporal_unavailable: {
     status: 503,
     handling: "retry",

@@ -23,7 +23,7 @@ export async function openDataFolder(
       `This account cannot use the data folder ${dataDir} (${cause.code}). If another account created it, as with sudo, start as that account. Otherwise set ${option} to another folder.`,
     );
   });
-  const lock = tryLock(join(path, "lock"), `Myriarch's data folder ${path}`);
+  const lock = lockFolder(path);
   if (!lock.held)
     throw new Error(
       `${path} is in use by process ${lock.owner.pid}. Stop that process, or set ${option} to another folder to run a second instance.`,
@@ -33,6 +33,15 @@ export async function openDataFolder(
   } catch (error) {
     lock.release();
     throw error;
+  }
+}
+
+function lockFolder(path: string): ReturnType<typeof tryLock> {
+  try {
+    return tryLock(join(path, "lock"), `Myriarch's data folder ${path}`);
+  } catch (cause) {
+    if (!["ENOSPC", "EDQUOT"].includes((cause as NodeJS.ErrnoException).code ?? "")) throw cause;
+    throw new Error(`the disk of ${path} is full. Free some space, for example in ${join(path, "logs")}`, { cause });
   }
 }
 

@@ -2,7 +2,7 @@
  * A real Temporal server with its Web UI on loopback (`temporal server start-dev` with a database file). A second server
  * on the same file would start without complaint, so one that still runs on our file is ended first, whatever its port.
  */
-import { mkdir } from "node:fs/promises";
+import { mkdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { Connection, isGrpcServiceError } from "@temporalio/client";
 import { DIRECT } from "../temporal/direct.ts";
@@ -110,6 +110,10 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
       // Read the full log, because a long stack trace may follow the cause.
       const said = logTail(child, Infinity);
       await child.stop();
+      // A full disk may have no room for the log line that would say so.
+      const { bavail, bsize } = await statfs(folder);
+      if (bavail * bsize < 1024 ** 2)
+        throw new Error(`the disk of ${folder} is full. Free some space`, { cause: error });
       // A first start that was killed leaves a sound file with only some of the tables.
       if (attempt === 1 && DAMAGE.test(said)) {
         await setAsideDamaged(folder, options.log);

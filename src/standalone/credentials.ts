@@ -1,9 +1,9 @@
 /** The first tokens of a standalone installation, and the check that a database is still its own. */
 import type { Layout } from "../domain/config/standalone.ts";
-import { shellWord } from "../domain/shell-word.ts";
 import { readKept, writeFileWhole } from "../embedded/files.ts";
 import { appendAudit } from "../store/auth/audit.ts";
-import { createApiToken, createEnrollmentToken, findApiToken } from "../store/auth/tokens.ts";
+import { findEnrollments } from "../store/auth/credentials.ts";
+import { createApiToken, createEnrollmentToken, findApiToken, hashSecret } from "../store/auth/tokens.ts";
 import { transaction, type Pool } from "../store/database.ts";
 import { readGeneration } from "../store/depot/depots.ts";
 import { migrate } from "../store/migrate.ts";
@@ -55,15 +55,12 @@ export async function checkInstallation(pool: Pool, installation: string): Promi
 }
 
 /** The server needs neither token file, but the start tells users to sign in and to enroll hosts with them. */
-export async function tokenWarnings(pool: Pool, layout: Layout, now: Date): Promise<string[]> {
-  const [admin = "", enrollment] = await Promise.all([layout.adminToken, layout.enrollmentToken].map(readKept));
-  const warn = (file: string, command: string): string =>
-    `Warning: ${file} has no valid token. If you need one there, run:\n  (umask 077; ${command} > ${shellWord(file)})`;
-  const recover = `myriarch-first-token --config ${shellWord(layout.serverConfig)} --recover REASON ${ADMIN}`;
-  return [
-    ...((await findApiToken(pool, admin.trim(), now)) ? [] : [warn(layout.adminToken, recover)]),
-    ...(/myr_enroll_[\w-]{43}/.test(enrollment ?? "")
-      ? []
-      : [warn(layout.enrollmentToken, "myrctl tokens create enrollment NAME")]),
-  ];
+export async function validTokens(
+  pool: Pool,
+  layout: Layout,
+  now: Date,
+): Promise<{ admin: boolean; enrollment: boolean }> {
+  const [admin = "", enrollment = ""] = await Promise.all([layout.adminToken, layout.enrollmentToken].map(readKept));
+  const [found] = (await findEnrollments(pool, [hashSecret(enrollment.trim())], now)).values();
+  return { admin: (await findApiToken(pool, admin.trim(), now)) !== undefined, enrollment: found?.isClosed === false };
 }

@@ -35,9 +35,10 @@ import { continueRestore, declareDepots } from "./backup/first-start.ts";
 import { ensureCertificate, keepRenewing } from "./certificates.ts";
 import { checkConfig, prepareFolder, readSettings, writeConfig } from "./configure.ts";
 import { offerContext } from "./context.ts";
-import { ADMIN, openInstallation, tokenWarnings } from "./credentials.ts";
+import { ADMIN, openInstallation, validTokens } from "./credentials.ts";
 import { withDatabase } from "./database.ts";
 import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, startServer } from "./programs.ts";
+import { adjustReserve, keepReserve } from "./reserve.ts";
 import { prepareSecrets } from "./secret-files.ts";
 import {
   checkCluster,
@@ -74,7 +75,10 @@ const log = (line: string): void => logOutput("stdout").write(`${line}\n`);
 
 /** Runs until SIGINT or SIGTERM, then stops everything in reverse order. */
 export async function runStandalone(options: StandaloneOptions): Promise<void> {
-  await checkFolder(layoutOf(resolve(options.data)));
+  const given = layoutOf(resolve(options.data));
+  await checkAccount(given);
+  await checkFolder(given);
+  await adjustReserve(given, log);
   const folder = await openDataFolder(options.data, log, "--data");
   const ending = new AbortController();
   const { signal } = ending;
@@ -89,6 +93,7 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
     const plan = await makePlan(folder, options);
     await startServices(plan, folder, keep, signal);
     await (options.server ? serve(plan, options, keep, signal) : standBy(plan, keep, signal));
+    keepReserve(plan.layout, log);
     keepRotatingLogs(plan.layout.logs, log);
     await ended;
   } catch (error) {
@@ -184,10 +189,10 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
 
 async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: AbortSignal): Promise<void> {
   const { layout, state, external, server } = plan;
-  const { installation, agents, warnings } = await withDatabase(server, async (pool) => ({
+  const { installation, agents, tokens } = await withDatabase(server, async (pool) => ({
     installation: await openInstallation(pool, layout, state.installation, new Date()),
     agents: await readAgentAddresses(pool),
-    warnings: await tokenWarnings(pool, layout, new Date()),
+    tokens: await validTokens(pool, layout, new Date()),
   }));
   const moved = (["database", "temporal"] as const).filter((service) => external[service]);
   const installed = { ...state, installation, external: moved };
@@ -198,8 +203,7 @@ async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: A
   const certificateExpires = isOwnCertificate ? await ensureCertificate(layout, urls, new Date()) : undefined;
   if (isOwnCertificate) keepRenewing(layout, urls, log);
   const change = { isNewUrl: state.served?.includes(url) !== true, dropped: flags.dropUrl ?? [] };
-  for (const line of [...warnings, ...(await checkUrls(server.server, usesOf(server.server, agents), change))])
-    log(line);
+  for (const line of await checkUrls(server.server, usesOf(server.server, agents), change)) log(line);
   await keep("the depot", () => startDepot(layout, signal), programAnswers);
   const restore = { isFirst: state.isRestored === true, withoutDepot: flags.withoutDepot };
   for (const line of await continueRestore(layout, server, restore, signal)) log(line);
@@ -218,7 +222,9 @@ async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: A
   const context = { server: url, tokenFile: layout.adminToken, ...(isOwnCertificate && { caFile: layout.ca }) };
   const isConnected = await offerContext(context, process.env, log);
   const hasGit = server.gitops.url !== undefined;
-  log(welcomeText({ layout, url, certificateExpires, link, hasGit, isConnected, resolves: await resolves(url) }));
+  log(
+    welcomeText({ layout, url, certificateExpires, link, tokens, hasGit, isConnected, resolves: await resolves(url) }),
+  );
 }
 
 function adviseOnPort(error: Error): never {

@@ -15,6 +15,7 @@ import {
   type Mapping,
   type Site,
 } from "../domain/config/standalone.ts";
+import { reserveAction } from "../domain/disk-space.ts";
 import { movedHome } from "../embedded/postgres-files.ts";
 import { publicTrustedRoot } from "../verify/public-root.ts";
 import { ensureCertificate } from "./certificates.ts";
@@ -212,4 +213,14 @@ test("a long log is rotated while its program keeps writing", async () => {
   await appendFile(writer, "new");
   await rotateLogs(layout.folder, 3);
   expect([await readFile(`${file}.1`, "utf8"), await readFile(file, "utf8")]).toEqual(["earlier", "new"]);
+});
+
+test.each([
+  [31, 64, "release"],
+  [0, 0, undefined],
+  [95, 0, undefined],
+  [300, 10, "fill"],
+  [300, 64, undefined],
+])("with %d MiB free, a reserve of %d MiB gets the action %s", (free, reserved, action) => {
+  expect(reserveAction(free * 2 ** 20, reserved * 2 ** 20)).toBe(action);
 });

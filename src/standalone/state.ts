@@ -1,6 +1,6 @@
 /** What a standalone installation remembers between starts, in `standalone.json`. */
 import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { parseDocument } from "yaml";
@@ -45,6 +45,20 @@ export async function checkFolder({ folder, state, restoring }: Layout): Promise
   const other = entries.find((entry) => entry.isDirectory() && !["logs", "lost+found"].includes(entry.name));
   if (other !== undefined)
     throw refused(`--data: ${folder} is no standalone installation, and contains ${other.name}/; use a new folder`);
+}
+
+/** Root would leave files that the installation's own account cannot open. */
+export async function checkAccount({ folder, state }: Layout): Promise<void> {
+  const [own, owner] = [process.getuid?.(), (await stat(state).catch(() => undefined))?.uid];
+  if (owner === undefined || owner === own) return;
+  // Some volumes show one owner for all files, and let every account use them.
+  if (own !== 0 && (await readKept(state).catch(() => undefined)) !== undefined) return;
+  throw refused(
+    `--data: ${state} belongs to the account with uid ${owner}. Run this as that account. ` +
+      (own === 0
+        ? "To change the account, use myriarchd backup and restore"
+        : `If the installation is yours, run: sudo chown -R ${own}: ${shellWord(folder)}`),
+  );
 }
 
 /** Comes before PostgreSQL's start, which would create an empty cluster where the operator must put the real one. */

@@ -9,6 +9,8 @@ export type Welcome = {
   /** Absent if the operator provides the certificate. */
   certificateExpires: Date | undefined;
   link: string | undefined;
+  /** Whether the token files still work. */
+  tokens: { admin: boolean; enrollment: boolean };
   hasGit: boolean;
   /** myrctl's current context is this installation. */
   isConnected: boolean;
@@ -16,7 +18,14 @@ export type Welcome = {
   resolves: boolean;
 };
 
-export function welcomeText({ layout, url, certificateExpires, link, hasGit, isConnected, resolves }: Welcome): string {
+const replaceToken = (file: string, command: string): string[] => [
+  `Warning: ${file} has no usable token. The next step needs one:`,
+  `  (umask 077; ${command} > ${shellWord(file)})`,
+];
+
+export function welcomeText(it: Welcome): string {
+  const { layout, url, certificateExpires, link, tokens, hasGit, isConnected, resolves } = it;
+  const recover = `${MYRCTL.replace("myrctl", "myriarch-first-token")} --config ${shellWord(layout.serverConfig)} --recover REASON admin`;
   const caOption = (file: string): string => (certificateExpires === undefined ? "" : ` --ca-file ${shellWord(file)}`);
   return [
     "",
@@ -28,6 +37,7 @@ export function welcomeText({ layout, url, certificateExpires, link, hasGit, isC
           `Its certificate is signed by ${layout.ca}. It is renewed automatically before ${certificateExpires.toISOString().slice(0, 10)}.`,
         ]),
     "",
+    ...(tokens.admin ? [] : replaceToken(layout.adminToken, recover)),
     ...(link === undefined
       ? [`Sign in with the token in ${layout.adminToken}:`, `  ${url}/`]
       : [
@@ -36,7 +46,7 @@ export function welcomeText({ layout, url, certificateExpires, link, hasGit, isC
         ]),
     "",
     ...(isConnected
-      ? ["myrctl is connected through its current context."]
+      ? [tokens.admin ? "myrctl is connected through its current context." : "myrctl reads that token file too."]
       : [
           "Connect myrctl:",
           `  ${MYRCTL} config set-context standalone --server ${shellWord(url)} --token-file ${shellWord(layout.adminToken)}${caOption(layout.ca)} --use`,
@@ -50,6 +60,7 @@ export function welcomeText({ layout, url, certificateExpires, link, hasGit, isC
     ...(hasGit
       ? ["To manage hosts, check that the server can read the Git repository:", `  ${MYRCTL} gitops status`]
       : ["To manage hosts, create a Git repository, and restart with --git DIR:", `  ${MYRCTL} init DIR --commit`]),
+    ...(tokens.enrollment ? [] : replaceToken(layout.enrollmentToken, `${MYRCTL} tokens create enrollment NAME`)),
     `Then enroll a host: install opampsupervisor and myriarch-updater there, copy the files in ${layout.enroll}, and run as root:`,
     `  myriarch-updater enroll --server ${shellWord(url)} --token-file token${caOption("ca.pem")}`,
   ].join("\n");

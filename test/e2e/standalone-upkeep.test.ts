@@ -5,6 +5,7 @@ import { chmod, copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { layoutOf } from "../../src/domain/config/standalone.ts";
 import { logTail, type Child } from "../../src/embedded/child.ts";
 import { deleteCluster } from "../../src/embedded/postgres-cluster.ts";
 import { postgresAnswers } from "../../src/embedded/postgres.ts";
@@ -12,6 +13,7 @@ import { findProcesses, signalProcess } from "../../src/embedded/processes.ts";
 import { temporalAnswers } from "../../src/embedded/temporal.ts";
 import { withDatabase } from "../../src/standalone/database.ts";
 import { programAnswers } from "../../src/standalone/programs.ts";
+import { checkAccount } from "../../src/standalone/state.ts";
 import { lowPort } from "../support/low-port.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { blockOf } from "../support/page-commands.ts";
@@ -140,7 +142,7 @@ myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-fil
       for (const file of [...TOKENS, "secrets/webhook", ...(share === 0 ? [] : ["secrets/key"])])
         expect(server.said).toContain(`Warning: ${at(file)}`);
       for (const [remedy] of server.said.matchAll(/\(umask.*/g))
-        await machine.run(remedy.replace("NAME", `new-${share * 2}`));
+        await machine.run(remedy.replace("npx ", "").replace("NAME", `new-${share * 2}`));
       expect(readFileSync(at("enroll/token"), "utf8")).toMatch(/^myr_enroll_\S+\n$/);
       await control("pause linux/1");
       await control("resume linux/1");
@@ -176,6 +178,7 @@ myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-fil
       if (account !== undefined) execFileSync("chown", ["-R", String(account.id), join(folder, "git")]);
       await machine.run(blockOf(PAGE, "myriarchd restore"));
       expect(existsSync(at("temporal/temporal.db"))).toBe(true);
+      if (account !== undefined) await expect(checkAccount(layoutOf(machine.data))).rejects.toThrow(String(account.id));
       const moved = `https://127.0.0.1:${await lowPort()}`;
       const since = new Date().toISOString();
       server = await machine.serve(`${START} --url ${moved}`);

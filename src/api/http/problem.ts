@@ -12,6 +12,7 @@ import type { Problem } from "../../domain/api-schemas/problem.ts";
  * shutting down.
  */
 const DATABASE_UNAVAILABLE = /^(08|57P|53300)|^(ECONNREFUSED|ECONNRESET|EPIPE|ETIMEDOUT|ENOTFOUND)$/;
+const DISK_FULL = "53100";
 
 /** Makes the server answer unknown routes and every thrown error as a problem. Only 5xx are logged as errors. */
 export function answerProblems(app: FastifyInstance): void {
@@ -142,6 +143,7 @@ export function toFailure(error: FastifyError, maxBytes: number): Failure {
       message: `the ${error.validationContext ?? "request"} does not match the schema`,
     });
   if (isResponseSerializationError(error)) return failure("internal", undefined, error);
+  if (error.code === DISK_FULL) return failure("database_full", undefined, error);
   if (
     DATABASE_UNAVAILABLE.test(error.code ?? "") ||
     /Connection terminated|timeout exceeded when trying to connect/.test(error.message)

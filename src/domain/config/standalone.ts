@@ -16,6 +16,7 @@ export const layoutOf = (folder: string) =>
     logs: `${folder}/logs`,
     depot: `${folder}/depot`,
     work: `${folder}/work`,
+    reserve: `${folder}/reserve`,
     staging: `${folder}/work/staging`,
     temporal: `${folder}/temporal`,
     /** Exists from the first step of a restore to its last. */

@@ -2,6 +2,7 @@
  * Checks this machine's free space, and lists the disks that running servers have reported as nearly full, such as
  * their log disks.
  */
+import { hostname } from "node:os";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { describeSpace, FREE_SPACE, spaceLevel } from "../../domain/disk-space.ts";
 import { failed, ok, warning } from "../../domain/doctor/findings.ts";
@@ -24,7 +25,9 @@ export const disksCheck = (settings: ServerSettings, role: Role | undefined, has
   async run() {
     const stored = hasDatabase ? await askDatabase(settings) : undefined;
     const own = await measureDisks([...workFolders(settings, role), stored?.folder]);
-    const reported = (stored?.low ?? []).map((disk) => `${describeSpace(disk)} on ${disk.machine}`);
+    const reported = (stored?.low ?? [])
+      .filter(({ machine, path }) => machine !== hostname() || !own.some((it) => it.path === path))
+      .map((disk) => `${describeSpace(disk)} on ${disk.machine}`);
     const detail = [...own.map(describeSpace), ...reported].join("; ") || "no server reports a nearly full disk";
     const levels = new Set(own.map(spaceLevel));
     if (levels.has("full")) return failed(detail, FREE_SPACE);

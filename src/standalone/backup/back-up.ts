@@ -12,7 +12,8 @@ import { copyDatabase } from "../../embedded/temporal-file.ts";
 import { dumpDatabase, type Dump } from "../../store/dump.ts";
 import { checkInstallation } from "../credentials.ts";
 import { withDatabase } from "../database.ts";
-import { checkCluster, checkFolder, readState } from "../state.ts";
+import { adjustReserve } from "../reserve.ts";
+import { checkAccount, checkCluster, checkFolder, readState } from "../state.ts";
 import { isInside, isLeftOut, visitPaths } from "./contents.ts";
 import { DUMP, MANIFEST, type Manifest } from "./manifest.ts";
 import { writeArchive } from "./pack.ts";
@@ -56,6 +57,9 @@ export async function backUp(data: string, file: string, log: Log): Promise<void
       if (!folders.some((folder) => isInside(path, folder)))
         log(`Not included, because it is outside the data folder: ${path}`);
     });
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "ENOSPC") throw cause;
+    throw new Error(`the disk of ${file} is full, so no backup was written`, { cause });
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
@@ -95,10 +99,8 @@ async function dump(layout: Layout, installation: string, target: string, log: L
       throw new Error(`cannot dump the database, so no backup was written: ${cause.message}`, { cause });
     });
   }
-  const { uid } = await stat(layout.state);
-  // Root would leave files that the owner's next start cannot open.
-  if (uid !== process.getuid?.())
-    throw new Error(`the installation is stopped, so only its own account (uid ${uid}) can back it up`);
+  await checkAccount(layout);
+  await adjustReserve(layout, log);
   await checkCluster(layout);
   const folder = await openDataFolder(layout.folder, log, "--data");
   let postgres: Postgres | undefined;
