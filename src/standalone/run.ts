@@ -41,6 +41,7 @@ import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, s
 import { adjustReserve, keepReserve } from "./reserve.ts";
 import { prepareSecrets } from "./secret-files.ts";
 import {
+  checkAccount,
   checkCluster,
   checkFolder,
   checkNoReturn,
