@@ -1,5 +1,8 @@
 /** A fleet is deleted from Git or renamed, and its name returns. */
 import { beforeEach, describe, expect, test } from "vitest";
+import type { Impact } from "../../src/store/commit/commit-impact.ts";
+import { readFleetFacts } from "../../src/store/commit/fleet-facts.ts";
+import { readGitopsState } from "../../src/store/gitops/gitops.ts";
 import { readFleet } from "../../src/store/rollout/rollouts.ts";
 import { applySnapshot } from "../support/worlds/rollout-world.ts";
 import { useDatabase, type Database } from "./support/database.ts";
@@ -196,4 +199,21 @@ test("a new host of a split-off fleet gets nothing from a new fleet with its sou
   await push(part);
   await push(NEW, part);
   expect([await join("b"), await join("a")]).toEqual([[200], [101]]);
+});
+
+test("a control on a commit finds a renamed fleet's rollouts there, and not in the fleet with its former name", async () => {
+  const { generation: arrival } = await readGitopsState(database.pool);
+  await push(LEGACY);
+  await push(NEW, LEGACY);
+  const impact = {
+    fleets: new Map([
+      ["edge", []],
+      ["legacy", []],
+    ]),
+    isIn: async () => true,
+  } as unknown as Impact;
+  expect(await readFleetFacts(database.pool, { commit: "", base: "", head: "", arrival, impact })).toMatchObject([
+    { fleet: "edge", carriers: [] },
+    { fleet: "legacy", carriers: [{ fleet: "edge", n: 1 }] },
+  ]);
 });

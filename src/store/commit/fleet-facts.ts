@@ -14,6 +14,7 @@ import { isFinalState } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import { readConsistently, type Db, type Pool } from "../database.ts";
 import { isCheckingRestore } from "../restore-check/outage.ts";
+import { belongsTo } from "../rollout/rollout-name.ts";
 import { stateKey, type ChangedHost, type Compared, type Impact } from "./commit-impact.ts";
 
 type Subject = Compared & { arrival: number; impact: Impact };
@@ -114,7 +115,7 @@ export async function readHostlessFacts(db: Db, { impact, head, arrival }: Subje
         (select coalesce(jsonb_agg(r order by n), '[]') from (
           select fleet, n, state, ending, holds, undone_by is not null as "isUndone",
               wanted_key = f.change_key and f.seen_commit = $2 as "isCurrent"
-            from rollouts join snapshots using (commit) where fleet = f.name and n > 0 and generation >= $3::float8) r) as rollouts
+            from rollouts join snapshots using (commit) where fleet = f.name and n >= f.first_n and generation >= $3::float8) r) as rollouts
        from unnest($1::text[]) as x(name) left join fleets f using (name) order by 1`,
     [impact.hostless, head, arrival],
   );
@@ -131,7 +132,7 @@ async function readRollouts(db: Db, { impact, commit, base, arrival }: Subject):
         case when (r.commit = $2 or s.generation = $3::float8) and r.state = 'succeeded' then (select coalesce(sum(count), 0) = 0 from attempt_counts c
           where (c.fleet, c.n) = (r.fleet, r.n) and c.phase <> 'succeeded') else false end as "isComplete"
        from fleets f cross join jsonb_each_text(f.former_names || jsonb_build_object(f.name, f.next_n)) as x(name, last)
-         join rollouts r on r.fleet = x.name and r.n <= x.last::int
+         join rollouts r on r.fleet = x.name and r.n <= x.last::int and (r.n = 0 or ${belongsTo("r", "f")})
          left join snapshots s on s.commit = r.commit left join snapshots b on b.commit = r.baseline->>'commit'
       where f.name = any($1) and r.replaced_snapshot is distinct from $4 order by r.created_at, r.n`,
     [[...impact.fleets.keys()], commit, arrival, base],
