@@ -1,4 +1,5 @@
 /** The planner's wait for a change that needs a plan. */
+import { Context } from "@temporalio/activity";
 import { hasLossWork } from "../../store/fleet/host-losses.ts";
 import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
@@ -26,6 +27,8 @@ export function createFleetWatcher(deps: RolloutDeps, planner: Planner): (input:
       const ended = { result: { reason: "quantum", fingerprint } } as const;
       if (isReplaced()) return ended;
       if (elapsedMs < checkMs) return { nextMs: null };
+      // Otherwise the restarts of a whole hour would add up to "keeps failing".
+      if (Context.current().info.attempt > 1) return ended;
       checkMs = elapsedMs + quantumMs;
       // If the check throws, the round's own activities show the error.
       return elapsedMs >= idleMs || (await needsRound(deps, planner).catch(() => true)) ? ended : { nextMs: null };

@@ -28,7 +28,8 @@ export const createReplicationWatcher =
 
 async function watch(deps: WatchDeps, input: WatchInput, beat: () => void): Promise<Reason> {
   const { cancellationSignal: signal, info } = Context.current();
-  const untilMs = performance.now() + (input.idleMs ?? 0);
+  // A retry ends at its first check. Otherwise the restarts of several hours would add up to "keeps failing".
+  const untilMs = performance.now() + (info.attempt > 1 ? 0 : (input.idleMs ?? 0));
   // A retry does not postpone the check.
   let checkMs = performance.now() + input.atMostMs - Math.max(0, Date.now() - info.scheduledTimestampMs);
   for (let checks = 0; ; checks++) {
