@@ -134,7 +134,7 @@ async function makePlan({ path, ports }: DataFolder, flags: StandaloneOptions): 
   for (const warning of warnings) log(warning);
   for (const url of flags.dropUrl ?? [])
     if (!/^https?:\/\//.test(url) || originOf(url) === server.server.publicUrl)
-      throw refused(`--drop-url: ${url} is no earlier URL. The current one is ${server.server.publicUrl}`);
+      throw refused(`--drop-url: ${url} is not an earlier URL. The current one is ${server.server.publicUrl}`);
   await saveState(layout.state, state);
   await prepareFolder(layout);
   for (const warning of await prepareSecrets(layout, state.installation === undefined)) log(warning);

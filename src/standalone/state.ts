@@ -39,7 +39,9 @@ export const refused = (issues: string): Error => failure("config_invalid", { is
  */
 export async function checkFolder({ folder, state, restoring }: Layout): Promise<void> {
   if (existsSync(restoring))
-    throw refused(`--data: the restore into ${folder} has not finished. If it was interrupted, run it again`);
+    throw refused(
+      `--data: the restore into ${folder} has not finished. If it was interrupted, run it again, which first empties that folder`,
+    );
   if (!existsSync(folder) || existsSync(state)) return;
   const entries = await readdir(folder, { withFileTypes: true });
   const other = entries.find((entry) => entry.isDirectory() && !["logs", "lost+found"].includes(entry.name));

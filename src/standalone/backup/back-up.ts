@@ -23,7 +23,7 @@ type Log = (line: string) => void;
 /** `file` appears only when it is complete. */
 export async function backUp(data: string, file: string, log: Log): Promise<void> {
   if ((await stat(layoutOf(data).state).catch(ignoreMissing)) === undefined)
-    throw new Error(`${data} is no standalone installation; check --data`);
+    throw new Error(`${data} is not a standalone installation; check --data`);
   const layout = layoutOf(await realpath(data));
   await checkFolder(layout);
   const { installation, external } = await readState(layout, {});

@@ -29,7 +29,8 @@ const NO_DATA = /^(lock(\..*)?|logs|lost\+found)$/;
 
 /** A run that fails leaves no data. After one that is killed, the folder does not start, and the next run clears it. */
 export async function restore(data: string, file: string, log: Log): Promise<void> {
-  if ((await stat(file).catch(ignoreMissing))?.isFile() !== true) throw new Error(`${file} is no file`);
+  if ((await stat(file).catch(ignoreMissing))?.isFile() !== true)
+    throw new Error(`${file} is missing, or is not a file`);
   await refuseData(layoutOf(resolve(data)));
   const folder = await openDataFolder(data, log, "--data");
   const layout = layoutOf(folder.path);
