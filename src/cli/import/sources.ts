@@ -2,6 +2,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { parse, stringify } from "yaml";
+import { writtenPipelines } from "../../domain/collector/config.ts";
 import { answered } from "../../client/client.ts";
 import { DEFAULT_LIMITS } from "../../domain/gitops/repository-files.ts";
 import { ImportRefused } from "../../domain/import/refused.ts";
@@ -21,7 +22,6 @@ import type { Source } from "../../domain/import/plan-import.ts";
 import { decodeText, isIntact } from "../../domain/text/decode.ts";
 import { uidOf } from "../host-name.ts";
 import { UsageError } from "../usage-error.ts";
-import { valueAt } from "../../domain/value-at.ts";
 import { extractSources, type LeftOut } from "../../domain/import/kubernetes/extract.ts";
 import { readManifests, type Manifests } from "../../domain/import/kubernetes/manifests.ts";
 import type { Context } from "../command.ts";
@@ -160,7 +160,7 @@ const refusal = (label: string, why: string): ImportRefused =>
   new ImportRefused(`${label} ${why}. Import its configuration file instead: myrctl import FILE`);
 
 function textOf(label: string, config: Config): string {
-  if (Object.keys(valueAt(config, ["service", "pipelines"]) ?? {}).length === 0) {
+  if (Object.keys(writtenPipelines(config) ?? {}).length === 0) {
     throw refusal(label, "runs no pipeline of its own");
   }
   // YAML 1.1 quotes every string that a collector would read as a number.

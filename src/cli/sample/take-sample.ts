@@ -2,6 +2,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { rowOf } from "../../domain/collector/id.ts";
 import { given } from "../../client/client.ts";
 import { headingLine, headingOf } from "../../domain/forecast/sample-file.ts";
 import { namesText, shareText } from "../../domain/forecast/comparison.ts";
@@ -62,7 +63,9 @@ export async function takeSample(
     ...payloads.map(({ json }) => json),
   ]);
   await replaceFile(file, `${lines.join("\n")}\n`, 0o600);
-  const idle = receivers.filter((id) => !/^nop(?:\/|$)/.test(id) && !sections.some(({ receiver }) => receiver === id));
+  const idle = receivers.filter(
+    (id) => !rowOf("receivers", id).isIdle && !sections.some(({ receiver }) => receiver === id),
+  );
   if (idle.length > 0) say(`note: the sample has nothing from ${listText(idle)}.`);
   if (unsampled.length > 0) say(`note: only other hosts have ${listText(unsampled)}.`);
   const names = [...services.keys()].toSorted();

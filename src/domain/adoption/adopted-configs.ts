@@ -1,5 +1,6 @@
 /** Turns a collector's own configuration files into copies that behave the same under the supervisor. */
 import { isMap as isMapNode, isScalar, isSeq, parseDocument, type Document } from "yaml";
+import { typeOf } from "../collector/id.ts";
 import { isMap } from "../agents/config-compare.ts";
 import {
   enabledExtensions,
@@ -72,7 +73,7 @@ function dataOf(text: string): unknown {
 function opampIds(config: unknown): string[] {
   if (!isMap(config)) return [];
   const defined = isMap(config["extensions"]) ? Object.keys(config["extensions"]) : [];
-  return [...new Set([...defined, ...enabledExtensions(config)])].filter((id) => /^opamp(?:\/|$)/.test(id));
+  return [...new Set([...defined, ...enabledExtensions(config)])].filter((id) => typeOf(id) === "opamp");
 }
 
 /**

@@ -3,6 +3,7 @@
  * collector's own structures: it adds defaults, omits many settings and rewrites values. So only what was sent is looked
  * up, and a setting that the dump does not show is unknown, not different. Components and pipelines are always shown.
  */
+import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
 import { sameScalar } from "./config-scalars.ts";
 
 export type Difference = { path: string; sent: unknown; effective: unknown };
@@ -42,7 +43,7 @@ export function driftOf({ differences, unknown }: Comparison, isAcknowledged: bo
   return differences.map(({ path }) => path);
 }
 
-const SECTIONS: readonly string[] = ["receivers", "processors", "exporters", "connectors", "extensions"];
+const SECTIONS: readonly string[] = COMPONENT_SECTIONS;
 const inSection = ([section = ""]: readonly string[]): boolean => SECTIONS.includes(section);
 const isSetting = (path: readonly string[]): boolean => inSection(path) && path.length > 2;
 

@@ -2,25 +2,17 @@
  * Extracts the components and pipelines of a configuration. Every defined component counts, because a collector
  * rejects an unknown component even if no pipeline uses it.
  */
-import { RENAMES } from "../fleet/renamed-components.ts";
-import { isMap } from "./config-compare.ts";
+import { componentsOf, pipelinesOf } from "../collector/config.ts";
+import { parseId, RENAMES } from "../collector/id.ts";
 
 export type ConfigNeeds = { components: string[]; pipelines: string[] };
 
-const SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
-
 /** `data` is the parsed YAML. Component names have the form `receivers/otlp`, and are sorted and unique. */
 export function needsOf(data: unknown): ConfigNeeds {
-  if (!isMap(data)) return { components: [], pipelines: [] };
-  const components = SECTIONS.flatMap((section) => keysOf(data[section]).map((id) => `${section}/${typeOf(id)}`));
-  const service = data["service"];
-  const pipelines = isMap(service) ? keysOf(service["pipelines"]) : [];
+  const components = componentsOf(data).map(({ section, id }) => `${section}/${parseId(id).type}`);
+  const pipelines = pipelinesOf(data).map(({ id }) => id);
   return { components: [...new Set(components)].toSorted(), pipelines: pipelines.toSorted() };
 }
-
-const keysOf = (value: unknown): string[] => (isMap(value) ? Object.keys(value) : []);
-/** `otlp/backup` is a component of type `otlp`. */
-const typeOf = (id: string): string => (id.split("/")[0] ?? id).trim();
 
 /** Normalizes a component name, so that `otlphttp` equals `otlp_http`. */
 const plainName = (name: string): string => name.replaceAll("_", "");

@@ -2,6 +2,7 @@
  * Whether a collector's effective configuration has a pipeline that receives data. It scans the text, because every
  * collector reports its configuration at each start, and parsing would cost more than the rest of the report.
  */
+import { rowOf } from "../collector/id.ts";
 
 const SERVICE = /^service:.*\n(?:[ \t#].*\n|\n)*/m;
 /** A pipeline's `receivers`, as a list on one line or as a block. */
@@ -15,5 +16,5 @@ export function receivesData(yaml: string): boolean {
   if (service === undefined) return true;
   const lists = Array.from(service.matchAll(RECEIVERS), ([, inline, block]) => inline ?? block ?? "");
   if (lists.length !== service.split("receivers").length - 1) return true;
-  return lists.some((list) => list.split(/[\s,"']+/).some((id) => !/^(-|nop(\/.*)?|)$/.test(id)));
+  return lists.some((list) => list.split(/[\s,"']+/).some((id) => !/^-?$/.test(id) && !rowOf("receivers", id).isIdle));
 }

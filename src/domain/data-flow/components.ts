@@ -1,80 +1,31 @@
 /** What a component's settings say about its counters: when they move, and whether they prove a delivery. */
+import type { Blindness } from "../collector/catalog/columns.ts";
+import { durationAt, settingAt, textsAt, usedComponents } from "../collector/config.ts";
+import { rowOf, stepRowOf, typeOf } from "../collector/id.ts";
+import { bufferMs, selectionOf } from "../collector/steps.ts";
 import { isMap } from "../agents/config-compare.ts";
-import { parseDuration } from "../gitops/duration.ts";
 import { valueAt } from "../value-at.ts";
 
-/** The component's type, without underscores because upstream renames `hostmetrics` to `host_metrics` and so on. */
-export const typeOf = (id: string): string => (id.split("/")[0] ?? "").replaceAll("_", "");
-
-const MINUTE_MS = 60_000;
-
-/**
- * Undefined if the setting is absent. An environment variable cannot be resolved here, so its default is used, or one
- * minute if it has none.
- */
-function durationAt(settings: unknown, ...path: string[]): number | undefined {
-  const text = valueAt(settings, path);
-  if (typeof text !== "string") return undefined;
-  return parseDuration(/^\$\{[^}]*:-([^}]*)\}$/.exec(text)?.[1] ?? text) ?? MINUTE_MS;
-}
-
-const words = (text: string): string[] => text.trim().split(/\s+/);
-const every = (minutes: number, types: string): [string, number][] =>
-  words(types).map((type) => [type, minutes * MINUTE_MS]);
-
-/**
- * Receivers whose default scrape interval is a minute or more. Faster scrapers look like steady traffic, so they need
- * no entry.
- */
-const SLOW_SCRAPERS = new Map([
-  ...every(1, "chrony filestats haproxy hostmetrics httpcheck kafkametrics mongodb nsxt systemd tlscheck"),
-  ...every(1, "windowsperfcounters"),
-  ...every(2, "vcenter"),
-  ...every(5, "googlecloudmonitoring"),
-  ...every(10, "splunkenterprise"),
-  ...every(30, "ntp snowflake"),
-]);
-
-const HOST_BOUND = new Set([
-  ...SLOW_SCRAPERS.keys(),
-  // Read the host's own files and logs.
-  ...words("filelog journald macosunifiedlogging namedpipe osquery otlpjsonfile windowseventlog"),
-  // Scrape the host or its containers.
-  ...words(`activedirectoryds awscontainerinsightreceiver awsecscontainermetrics dockerstats iis kubeletstats
-    podmanstats receivercreator windowsservice`),
-  // Poll the targets that their configuration names.
-  ...words(`aerospike apache apachespark awscloudwatch azuremonitor bigip ciscoos couchdb elasticsearch expvar
-    flinkmetrics googlecloudspanner icmpcheck jmx k8scluster k8sevents k8sobjects memcached mysql nginx oracledb
-    postgresql prometheus prometheussimple rabbitmq redfish redis riak saphana snmp sqlquery sqlserver sshcheck
-    tcpcheck zookeeper`),
-]);
+export { bufferMs, typeOf };
 
 /**
  * Whether a receiver's traffic cannot move to another host. False for listeners, queue consumers and unknown types, and
  * if `settings` show that collectors share the work.
  */
 export const isHostBound = (id: string, settings?: unknown): boolean =>
-  HOST_BOUND.has(typeOf(id)) &&
+  rowOf("receivers", id).isHostBound &&
   ["target_allocator", "k8s_leader_elector"].every((key) => valueAt(settings, [key]) === undefined);
 
 /** Whether a receiver turns the lines of files into log records. */
-export const readsLines = (id: string): boolean => typeOf(id) === "filelog";
+export const readsLines = (id: string): boolean => rowOf("receivers", id).readsLines === true;
 
 export type FilePatterns = Record<"include" | "exclude", string[]>;
 
 /** The patterns of each file receiver that is in a pipeline. */
-export function filePatternsOf(config: unknown): FilePatterns[] {
-  const textsAt = (...path: string[]): string[] =>
-    [valueAt(config, path)].flat().filter((it) => typeof it === "string");
-  const pipelines = valueAt(config, ["service", "pipelines"]);
-  const ids = Object.keys(isMap(pipelines) ? pipelines : {}).flatMap((it) =>
-    textsAt("service", "pipelines", it, "receivers"),
-  );
-  return [...new Set(ids.filter(readsLines))].map((id) => ({
-    include: textsAt("receivers", id, "include"),
-    exclude: textsAt("receivers", id, "exclude"),
-  }));
-}
+export const filePatternsOf = (config: unknown): FilePatterns[] =>
+  usedComponents(config)
+    .filter(({ section, id }) => section === "receivers" && readsLines(id))
+    .map(({ settings }) => ({ include: textsAt(settings, "include"), exclude: textsAt(settings, "exclude") }));
 
 /** How a file receiver's records relate to the lines of its files. */
 export type LineReading = {
@@ -108,68 +59,43 @@ export const fileSelectionOf = (settings: unknown): string =>
 
 /** The scrape interval of each job, or 0 if the receiver is not known to scrape. */
 export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
-  if (typeOf(id) !== "prometheus")
-    return [durationAt(settings, "collection_interval") ?? SLOW_SCRAPERS.get(typeOf(id)) ?? 0];
-  const globalMs = durationAt(settings, "config", "global", "scrape_interval") ?? MINUTE_MS;
+  const defaultMs = rowOf("receivers", id).scrapeMinutes * 60_000;
+  if (typeOf(id) !== "prometheus") return [durationAt(settings, "collection_interval") ?? defaultMs];
+  const globalMs = durationAt(settings, "config.global.scrape_interval") ?? defaultMs;
   const jobs = valueAt(settings, ["config", "scrape_configs"]);
   if (!Array.isArray(jobs) || jobs.length === 0) return [globalMs];
   return jobs.map((job) => durationAt(job, "scrape_interval") ?? globalMs);
 }
 
-/** The setting for how long a processor or connector buffers data, and its default. */
-const BUFFERS = new Map<string, [string, number]>([
-  ["batch", ["timeout", 200]],
-  ["tailsampling", ["decision_wait", 30_000]],
-  ["groupbytrace", ["wait_duration", 1_000]],
-  ["interval", ["interval", MINUTE_MS]],
-  ["logdedup", ["interval", 10_000]],
-  ["spanmetrics", ["metrics_flush_interval", MINUTE_MS]],
-  ["servicegraph", ["metrics_flush_interval", MINUTE_MS]],
-]);
-
-export function bufferMs(id: string, settings: unknown): number {
-  const buffer = BUFFERS.get(typeOf(id));
-  return buffer === undefined ? 0 : (durationAt(settings, buffer[0]) ?? buffer[1]);
-}
-
 /** How long data may wait in an exporter's queue for its batch. */
 export const queueFlushMs = (settings: unknown): number =>
-  durationAt(settings, "sending_queue", "batch", "flush_timeout") ??
-  durationAt(settings, "batcher", "flush_timeout") ??
-  0;
+  durationAt(settings, "sending_queue.batch.flush_timeout") ?? durationAt(settings, "batcher.flush_timeout") ?? 0;
 
 /** Whether an exporter's queue outlasts a restart. */
 export const hasPersistentQueue = (settings: unknown): boolean =>
   typeof valueAt(settings, ["sending_queue", "storage"]) === "string";
 
 /** Whether a processor drops the first point of each series after a start. */
-export const warmsUp = (id: string): boolean => ["cumulativetodelta", "metricstarttime"].includes(typeOf(id));
-
-/** These receivers turn their protocol's counters into deltas. */
-const DELTA_RECEIVERS = new Set(["datadog", "signalfx", "statsd"]);
+export const warmsUp = (id: string): boolean => rowOf("processors", id).warmsUp === true;
 
 /** Whether a receiver's metrics have deltas. What the senders of an OTLP receiver use is unknown here. */
 export const makesDeltas = (id: string, settings: unknown): boolean =>
-  DELTA_RECEIVERS.has(typeOf(id)) || asksForDeltas(settings);
+  rowOf("receivers", id).makesDeltas ?? asksForDeltas(settings);
 
 const asksForDeltas = (settings: unknown): boolean =>
   valueAt(settings, ["aggregation_temporality"]) === "AGGREGATION_TEMPORALITY_DELTA";
 
 /** Whether a processor's or connector's output has delta metrics. `hadDeltas` is true if its input has them. */
 export function leavesDeltas(id: string, settings: unknown, hadDeltas: boolean): boolean {
-  if (typeOf(id) === "deltatocumulative") return false;
-  return (
-    hadDeltas ||
-    ["cumulativetodelta", "count", "signaltometrics", "sum"].includes(typeOf(id)) ||
-    asksForDeltas(settings)
-  );
+  const { deltas } = stepRowOf(id);
+  return deltas === undefined ? hadDeltas || asksForDeltas(settings) : deltas === "makes";
 }
 
 /** Whether a processor chooses which items pass. */
-export const selects = (id: string): boolean => /filter|sampl/.test(typeOf(id));
+export const selects = (id: string): boolean => selectionOf(id) !== undefined;
 
 /** A memory limiter refuses items instead of dropping them, and the receivers count that. */
-export const isLimiter = (id: string): boolean => typeOf(id) === "memorylimiter";
+export const isLimiter = (id: string): boolean => rowOf("processors", id).isLimiter === true;
 
 /** The share of its items that a sampler is set to keep. Undefined for other processors. */
 export function sampledShare(id: string, settings: unknown): number | undefined {
@@ -179,22 +105,26 @@ export function sampledShare(id: string, settings: unknown): number | undefined 
     : undefined;
 }
 
-/** These exporters hand data to a sender of their own, whose failures they do not count. */
-const SENDS_LATER = new Set(["azuremonitor", "datadog", "pulsar"]);
+/** These exporters deliver nowhere, so they count only where a signal has no other. */
+export const isLocalExporter = (id: string): boolean => ["log", "nothing"].includes(rowOf("exporters", id).sendsTo);
+
+export const BLINDNESS: Record<Blindness, [why: string, when?: (settings: unknown, hasDeltas: boolean) => boolean]> = {
+  dropsDeltas: ["drops delta metrics and counts them as sent", (_, hasDeltas) => hasDeltas],
+  isScraped: ["counts data as sent even if nothing scrapes it"],
+  sendsLater: ["counts data as sent before it sends it"],
+  overUdp: ["sends over UDP, which confirms nothing", (it) => settingAt(it, "network") === "udp"],
+  innerQueue: [
+    "counts data as sent when it enters an internal queue",
+    (it) => settingAt(it, "protocol.otlp.sending_queue.enabled") !== false,
+  ],
+  writeAheadLog: ["counts data as sent when it is in the write-ahead log", (it) => isMap(settingAt(it, "wal"))],
+};
 
 /** Why an exporter's counters do not prove that a backend got the data. Null if they do prove it. */
 export function whyBlind(id: string, settings: unknown, hasDeltas = false): string | null {
-  const type = typeOf(id);
-  if (type === "prometheusremotewrite" && hasDeltas) return `${id} drops delta metrics and counts them as sent`;
-  if (type === "prometheus") return `${id} counts data as sent even if nothing scrapes it`;
-  if (SENDS_LATER.has(type)) return `${id} counts data as sent before it sends it`;
-  if (type === "syslog" && valueAt(settings, ["network"]) === "udp")
-    return `${id} sends over UDP, which confirms nothing`;
-  if (type === "loadbalancing" && valueAt(settings, ["protocol", "otlp", "sending_queue", "enabled"]) !== false)
-    return `${id} counts data as sent when it enters an internal queue`;
-  if (type === "prometheusremotewrite" && isMap(valueAt(settings, ["wal"])))
-    return `${id} counts data as sent when it is in the write-ahead log`;
-  return null;
+  const cases = rowOf("exporters", id).blind.map((it) => BLINDNESS[it]);
+  const [why] = cases.find(([, when]) => when?.(settings, hasDeltas) ?? true) ?? [];
+  return why === undefined ? null : `${id} ${why}`;
 }
 
 /** Settings that change the timing, but not where data comes from or goes. */

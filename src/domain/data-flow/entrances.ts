@@ -1,7 +1,6 @@
 /** The TCP ports at which senders reach a receiver, according to its settings. Stored as JSON. */
-import { listenersOf } from "../forecast/listeners.ts";
+import { listenersOf } from "../collector/listeners.ts";
 import { valueAt } from "../value-at.ts";
-import { typeOf } from "./components.ts";
 
 /** `local` senders connect to a loopback address, and `remote` ones to another. */
 export const ORIGINS = ["local", "remote"] as const;
@@ -11,7 +10,7 @@ export type Origin = (typeof ORIGINS)[number];
 export type Entrance = { port: number | null; protocol: string; hasTls: boolean; origins: readonly Origin[] };
 
 export const entrancesOf = (id: string, settings: unknown): Entrance[] =>
-  listenersOf(typeOf(id), settings).map(({ protocol, host, port }) => {
+  listenersOf("receivers", id, settings).map(({ protocol, host, port }) => {
     const server = valueAt(settings, ["protocols", protocol]) ?? valueAt(settings, [protocol]) ?? settings;
     return {
       port: /^\d+$/.test(port) ? Number(port) : null,

@@ -1,4 +1,5 @@
 /** Decides when an updater reads its collector's metrics and what it reports. Times are from a monotonic clock. */
+import { rowOf } from "../collector/id.ts";
 import { isSameRun, measure, type Baseline, type TimedReading } from "./meter.ts";
 import { RejectionCounter, type LogExcerpt } from "./rejections.ts";
 import { FLOW_TIMING, type FlowReport, type UnavailableReason } from "./summary.ts";
@@ -7,7 +8,7 @@ import { encodeReport, FLOW_LIMITS, type WatchRequest } from "./wire.ts";
 export type ReportTiming = { restEveryMs: number; fastEveryMs: number; fastForMs: number };
 
 const sentByOtlp = ({ exporters }: TimedReading): number =>
-  exporters.reduce((sum, { id, sent }) => (id.startsWith("otlp") ? sum + sent : sum), 0);
+  exporters.reduce((sum, { id, sent }) => (rowOf("exporters", id).logsRejections ? sum + sent : sum), 0);
 
 export class FlowReporter {
   private readonly timing: ReportTiming;

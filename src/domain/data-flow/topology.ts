@@ -1,8 +1,9 @@
 /** The inputs and outputs of a collector's configuration, and the paths between them. */
-import { isMap } from "../agents/config-compare.ts";
+import { isConnector, pipelinesOf, usedIds, type Pipeline } from "../collector/config.ts";
+import { rowOf, typeOf } from "../collector/id.ts";
+import { bufferMs } from "../collector/steps.ts";
 import { valueAt } from "../value-at.ts";
 import {
-  bufferMs,
   connectionOf,
   hasPersistentQueue,
   isHostBound,
@@ -11,7 +12,6 @@ import {
   queueFlushMs,
   scrapeIntervalsMs,
   selects,
-  typeOf,
   warmsUp,
   whyBlind,
   sampledShare,
@@ -71,20 +71,16 @@ export type Output = Component & Path & { blind: string | null; flushMs: number;
 export type Processor = { id: string; settings: string; kept: number | undefined };
 export type Topology = { inputs: Input[]; outputs: Output[]; processors: Processor[]; hasMetrics: boolean };
 
-type Pipeline = { signal: Signal } & Record<"receivers" | "processors" | "exporters", string[]>;
-
 /** Accepts any value, and ignores what is malformed. */
 export function topologyOf(config: unknown): Topology {
-  const pipelines = pipelinesOf(config);
+  const pipelines = pipelinesOf(config).filter(({ signal }) => SIGNALS.some((known) => known === signal));
   const pathOf = createPathReader(config, pipelines);
   const used = (section: "receivers" | "exporters") =>
     SIGNALS.flatMap((signal) =>
-      [...new Set(pipelines.flatMap((it) => (it.signal === signal ? it[section] : [])))]
-        .filter((id) => !isConnector(config, id))
-        .map((id) => {
-          const settings = valueAt(config, [section, id]);
-          return { id, signal, settings, connection: connectionOf(id, settings, valueAt(config, ["extensions"])) };
-        }),
+      usedIds({ config, pipelines }, section, signal).map((id) => {
+        const settings = valueAt(config, [section, id]);
+        return { id, signal, settings, connection: connectionOf(id, settings, valueAt(config, ["extensions"])) };
+      }),
     );
 
   return {
@@ -125,19 +121,6 @@ export function topologyOf(config: unknown): Topology {
   };
 }
 
-const isConnector = (config: unknown, id: string): boolean => valueAt(config, ["connectors", id]) !== undefined;
-
-function pipelinesOf(config: unknown): Pipeline[] {
-  const all = valueAt(config, ["service", "pipelines"]);
-  return Object.entries(isMap(all) ? all : {}).flatMap(([name, pipeline]) => {
-    const signal = SIGNALS.find((known) => known === name.split("/")[0]);
-    const ids = (key: string): string[] => [valueAt(pipeline, [key])].flat().filter((id) => typeof id === "string");
-    return signal === undefined
-      ? []
-      : { signal, receivers: ids("receivers"), processors: ids("processors"), exporters: ids("exporters") };
-  });
-}
-
 const chainOf = (config: unknown, { processors }: Pipeline): string =>
   JSON.stringify(processors.map((id) => [typeOf(id), valueAt(config, ["processors", id]) ?? {}]));
 
@@ -155,7 +138,7 @@ const join = (paths: readonly Traced[], moreMs = 0): Traced => ({
 
 function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pipeline: Pipeline) => Traced {
   const known = new Map<Pipeline, Traced>();
-  const through = (id: string, signal: Signal): Traced => {
+  const through = (id: string, signal: string): Traced => {
     if (!isConnector(config, id)) {
       const settings = valueAt(config, ["receivers", id]);
       const hasDeltas = signal === "metrics" && makesDeltas(id, settings);
@@ -169,7 +152,7 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
     return {
       ...path,
       hasDeltas: leavesDeltas(id, settings, path.hasDeltas),
-      isSelective: path.isSelective === true || typeOf(id) !== "forward",
+      isSelective: path.isSelective === true || rowOf("connectors", id).passes !== "toAll",
       steps: [...path.steps, JSON.stringify([typeOf(id), settings ?? {}])],
     };
   };

@@ -1,5 +1,6 @@
 /** The pipelines of a collector configuration, with the lines that define each part. */
 import { isMap, isNode, isScalar, isSeq, parseDocument, type Pair } from "yaml";
+import { pipelineOf, type Pipeline as Lists } from "../collector/config.ts";
 import { linesOf } from "../yaml-lines.ts";
 
 export const COMPONENT_KINDS = ["receiver", "processor", "connector", "exporter"] as const;
@@ -7,15 +8,7 @@ export const COMPONENT_KINDS = ["receiver", "processor", "connector", "exporter"
 /** One-based and inclusive. */
 export type LineRange = { first: number; last: number };
 export type Component = { kind: (typeof COMPONENT_KINDS)[number]; id: string; lines: LineRange };
-/** A connector is listed among the exporters of one pipeline and the receivers of another. */
-export type Pipeline = {
-  id: string;
-  signal: string;
-  lines: LineRange;
-  receivers: string[];
-  processors: string[];
-  exporters: string[];
-};
+export type Pipeline = Lists & { lines: LineRange };
 
 /** Parts that the collector resolves at startup, such as a list given as `${env:NAME}`, are left out. */
 export function parsePipelines(yaml: string): { pipelines: Pipeline[]; components: Component[] } {
@@ -31,12 +24,8 @@ export function parsePipelines(yaml: string): { pipelines: Pipeline[]; component
     });
   return {
     pipelines: entriesOf(member(member(root, "service"), "pipelines")).map(({ id, value, lines }) => ({
-      id,
-      signal: id.split("/")[0] ?? id,
+      ...pipelineOf(id, listsIn(value)),
       lines,
-      receivers: idsOf(member(value, "receivers")),
-      processors: idsOf(member(value, "processors")),
-      exporters: idsOf(member(value, "exporters")),
     })),
     components: COMPONENT_KINDS.flatMap((kind) =>
       entriesOf(member(root, `${kind}s`)).map(({ id, lines }) => ({ kind, id, lines })),
@@ -46,6 +35,5 @@ export function parsePipelines(yaml: string): { pipelines: Pipeline[]; component
 
 const pairsOf = (node: unknown): Pair[] => (isMap(node) ? node.items : []);
 const member = (node: unknown, key: string): unknown => (isMap(node) ? node.get(key, true) : undefined);
-const idsOf = (node: unknown): string[] => [
-  ...new Set(isSeq(node) ? node.items.flatMap((item) => (isScalar(item) ? [String(item.value)] : [])) : []),
-];
+const listsIn = (node: unknown): unknown =>
+  Object.fromEntries(pairsOf(node).map(({ key, value }) => [String(key), isSeq(value) ? value.toJSON() : []]));

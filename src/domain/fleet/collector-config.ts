@@ -4,6 +4,7 @@
  * collector rejects, whatever its components. Parts that the collector loads itself
  * (`${file:/etc/otel/exporters.yaml}`) are not checked.
  */
+import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
 import { decodeKey, isLargeInteger, isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { closest } from "../config/closest.ts";
 import { validateComponentName, validatePipelineName } from "./component-name.ts";
@@ -29,7 +30,7 @@ export function validateCollectorConfig(config: Plain): ConfigProblem[] {
   return [...shape, ...SECTIONS.flatMap((section) => validateDefinitions(config, section)), ...validateService(config)];
 }
 
-const SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
+const SECTIONS = COMPONENT_SECTIONS;
 type Section = (typeof SECTIONS)[number];
 /** All valid top-level keys. */
 export const COLLECTOR_SECTIONS: readonly string[] = [...SECTIONS, "service"];

@@ -1,4 +1,5 @@
 /** Validates component names (`type` or `type/name`) and pipeline names, whose type is a signal. */
+import { parseId } from "../collector/id.ts";
 import { closest } from "../config/closest.ts";
 
 type Refused = { message: string; hint?: string };
@@ -10,7 +11,7 @@ const SIGNALS = ["traces", "metrics", "logs", "profiles"];
 
 /** Why `id` is not a valid component name, or undefined if it is valid. */
 export function validateComponentName(id: string): Refused | undefined {
-  const { type, name } = partsOf(id);
+  const { type, name } = parseId(id);
   if (TYPE.test(type) && (name === undefined || NAME.test(name))) return undefined;
   const isComputed = ["{{", "{%", "${"].some((opening) => id.includes(opening));
   const hint = isComputed
@@ -21,7 +22,7 @@ export function validateComponentName(id: string): Refused | undefined {
 
 /** Why `id` is not a valid pipeline name, or undefined if it is valid. */
 export function validatePipelineName(id: string): Refused | undefined {
-  const { type, name } = partsOf(id);
+  const { type, name } = parseId(id);
   if (!SIGNALS.includes(type)) {
     const near = closest(type, SIGNALS);
     const hint =
@@ -30,11 +31,4 @@ export function validatePipelineName(id: string): Refused | undefined {
   }
   if (name === undefined || NAME.test(name)) return undefined;
   return { message: `${id} is not a valid pipeline name`, hint: `use ${type} or ${type}/name` };
-}
-
-function partsOf(id: string): { type: string; name: string | undefined } {
-  const at = id.indexOf("/");
-  return at === -1
-    ? { type: id.trim(), name: undefined }
-    : { type: id.slice(0, at).trim(), name: id.slice(at + 1).trim() };
 }

@@ -1,30 +1,17 @@
-/**
- * Lists the components that a rendered configuration defines: `receivers: {otlp/eu: …}` is the component `otlp`.
- */
+/** Where blueprints define a component, and the IDs of the extensions that report to a server. */
+import type { Component } from "../collector/config.ts";
+import { typeOf } from "../collector/id.ts";
 import type { Blueprint } from "../gitops/kinds.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import type { Path } from "../gitops/parse/yaml-convert.ts";
 import type { Origin } from "./config-tree.ts";
-
-export const COMPONENT_SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
-export type ComponentSection = (typeof COMPONENT_SECTIONS)[number];
-/** `id` is the full ID in the configuration, such as `otlp/eu`. */
-export type Component = { section: ComponentSection; id: string };
-
-export function componentsOf(config: Plain): Component[] {
-  return COMPONENT_SECTIONS.flatMap((section) =>
-    Object.keys(memberMap(config, section) ?? {}).map((id): Component => ({ section, id })),
-  );
-}
 
 export const componentKey = ({ section, id }: Component): string => `${section} ${id}`;
 
 /** A distinct name, so that a watch snippet never merges into an `opamp` extension that reports to another server. */
 export const WATCH_EXTENSION = "opamp/myriarch";
 
-export const isOpampExtension = (id: string): boolean => /^opamp(?:\/|$)/.test(id);
-
-export const typeOf = ({ id }: Component): string => id.split("/", 1)[0] ?? id;
+export const isOpampExtension = (id: string): boolean => typeOf(id) === "opamp";
 
 /**
  * Where the component is first defined in `blueprints` (root ancestor first). If a template generates the component,

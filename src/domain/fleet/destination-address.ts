@@ -1,5 +1,5 @@
 /** The forms of an address whose host is certain. Every other form is unreadable. */
-import { plainHost } from "../forecast/addresses.ts";
+import { plainHost } from "../collector/addresses.ts";
 
 /** `name` is a host with its port, if it has one, or a variable. */
 export type ReadAddress = { kind: "address" | "variable"; name: string } | { kind: "unreadable" };

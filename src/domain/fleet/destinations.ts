@@ -1,6 +1,7 @@
 /** Where the exporters of a rendered configuration send data, and whether a team's list allows that. */
+import { respell, usedIds, wiringOf, writtenPipelines } from "../collector/config.ts";
+import { currentType, parseId, rowOf } from "../collector/id.ts";
 import { isMap } from "../agents/config-compare.ts";
-import { currentType, respell, usedIds, wiringOf } from "../forecast/used-components.ts";
 import { valueAt } from "../value-at.ts";
 import { isWithin } from "./fleet-patterns.ts";
 import { isHarmlessParameter, readAddress, type Dialect, type ReadAddress } from "./destination-address.ts";
@@ -18,20 +19,8 @@ export type Destination = {
 
 export const EXPORTER_PREFIX = "exporter:";
 
-/** Exporter types that send no data over the network. */
-const LOCAL = new Set(["debug", "logging", "nop"]);
-/**
- * Exporter types that send only to the addresses in their settings. Other types have defaults or derive an address, so
- * they are allowed by type.
- */
-const ADDRESSED = new Set(
-  "otlp otlpgrpc otlphttp otelarrow loadbalancing prometheus prometheusremotewrite kafka elasticsearch opensearch splunkhec zipkin loki clickhouse influxdb syslog".split(
-    " ",
-  ),
-);
 const ADDRESS_KEY =
   /(?:^|_)(?:endpoints?|urls?|uri|brokers?|hostnames|address(?:es)?|dsn|cloudid|site|domain|connection_string)$/i;
-const GRPC = new Set(["otlp", "otlpgrpc", "otelarrow", "loadbalancing"]);
 const RESOLVER_KEY = /^(?:hostname|service|service_name|namespace)$/i;
 const SITE_KEY = /^(?:host|:?authority|server_name_override)$/i;
 /** A variable here could expand to a map with an address in it. */
@@ -51,7 +40,7 @@ export function destinationsOf(rendered: unknown): Destination[] {
   const defined = Object.keys(isMap(exporters) ? exporters : {});
   const service = valueAt(wiring.config, ["service"]);
   // If a host supplies the pipelines, any exporter can be in use.
-  const isOpen = JSON.stringify((isMap(service) ? service["pipelines"] : service) ?? null).includes("${");
+  const isOpen = JSON.stringify((isMap(service) ? writtenPipelines(wiring.config) : service) ?? null).includes("${");
   const used = new Set(isOpen ? defined : usedIds(wiring, "exporters"));
   return defined.filter((id) => used.has(id)).flatMap((id) => ofExporter(id, valueAt(exporters, [id])));
 }
@@ -59,8 +48,9 @@ export function destinationsOf(rendered: unknown): Destination[] {
 function ofExporter(id: string, settings: unknown): Destination[] {
   const path = ["exporters", id];
   const type = currentType("exporters", id);
-  if (LOCAL.has(type)) return [];
-  const dialect = GRPC.has(type) ? "grpc" : type === "clickhouse" ? "dsn" : "url";
+  const { sendsTo } = rowOf("exporters", id);
+  if (sendsTo === "log" || sendsTo === "nothing") return [];
+  const dialect = sendsTo === "anywhere" ? "url" : sendsTo;
   const addresses = addressesIn(
     type === "syslog" ? withPort(settings) : settings,
     { path, dialect },
@@ -69,8 +59,8 @@ function ofExporter(id: string, settings: unknown): Destination[] {
   // The loadbalancing exporter ignores `protocol.otlp.endpoint` and uses its resolver's addresses instead.
   const real = type === "loadbalancing" ? addresses.filter((it) => it.path.slice(2).join() !== PLACEHOLDER) : addresses;
   const isAddressed = real.some((it) => it.isSite !== true && !it.path.some((key) => key.includes("proxy")));
-  if (ADDRESSED.has(type) && isAddressed) return real;
-  return [{ kind: "exporter", name: EXPORTER_PREFIX + (id.split("/")[0] ?? ""), path, text: "" }, ...real];
+  if (sendsTo !== "anywhere" && isAddressed) return real;
+  return [{ kind: "exporter", name: EXPORTER_PREFIX + parseId(id).type, path, text: "" }, ...real];
 }
 /** The syslog exporter has its port in a setting of its own. */
 function withPort(settings: unknown): unknown {

@@ -1,4 +1,5 @@
 /** Renders a fleet's configuration for one agent. The same inputs give the same bytes on every replica. */
+import { componentsOf, type Component } from "../collector/config.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import type { Objects } from "../gitops/snapshot.ts";
@@ -8,7 +9,6 @@ import type { FleetAgent } from "./agent.ts";
 import { identifier, type Identity } from "./assign.ts";
 import { recipeOf, type Condition, type Recipe } from "./blueprint.ts";
 import { validateCollectorConfig } from "./collector-config.ts";
-import { componentsOf, type Component } from "./components.ts";
 import { renderTree, type Leaf, type Origin } from "./config-tree.ts";
 import { destinationsOf, isAllowed, refusalText, type Destination } from "./destinations.ts";
 import { emitYaml } from "./emit-yaml.ts";

@@ -3,6 +3,7 @@
  * the long form: `telemetry::logs::level: debug` is nested maps, and `receivers: otlp,jaeger` is a list. Keys at the top
  * level and inside a component's settings stay as written, as release 0.1.0 rendered them; the collector expands those.
  */
+import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
 import { compareText } from "../gitops/parse/plain-json.ts";
 import { isTreeMap, treeMapOf, type Tree, type TreeMap } from "./config-tree.ts";
 import { isComponentList } from "./merge-trees.ts";
@@ -17,7 +18,7 @@ function expand(tree: Tree, path: readonly string[]): Tree {
   return treeMapOf(Object.entries(nested(tree)).map(([key, value]) => [key, expand(value, [...path, key])]));
 }
 
-const SECTIONS = new Set(["receivers", "processors", "exporters", "connectors", "extensions", "service"]);
+const SECTIONS = new Set([...COMPONENT_SECTIONS, "service"]);
 const isStructure = ([first = "", second, ...rest]: readonly string[]): boolean =>
   second === undefined ? SECTIONS.has(first) : first === "service" && second === "pipelines" && rest.length <= 1;
 

@@ -2,8 +2,9 @@
  * Joins a configuration with its counts. As in the collector, the pipelines of a signal share each receiver and
  * exporter, and every pipeline has its own processors.
  */
+import { rowOf } from "../collector/id.ts";
 import type { FlowGraph, GraphComponent } from "../api-schemas/flow-graph.ts";
-import { selects, typeOf } from "../data-flow/components.ts";
+import { selects } from "../data-flow/components.ts";
 import { sumOf } from "../data-flow/gate/totals.ts";
 import { NOTABLE_FILL } from "../data-flow/summary.ts";
 import type { Pipeline } from "../fleet-view/pipelines.ts";
@@ -32,12 +33,10 @@ export const buildGraph = (structure: Structure, measures: Measures): Graph => n
 const pipelineKey = ({ id }: Pipeline): string => `pipeline ${id}`;
 const total = (rates: readonly Rate[]): Rate => (rates.includes(null) ? null : sumOf(rates, (it) => it ?? 0));
 
-/** These connectors pass items on as they are. */
-const KEEP_SIGNAL = new Set(["forward", "routing", "failover", "roundrobin"]);
 const isConnected = (from: Pipeline, id: string, to: Pipeline): boolean =>
   from.exporters.includes(id) &&
   to.receivers.includes(id) &&
-  (from.signal === to.signal || !KEEP_SIGNAL.has(typeOf(id)));
+  (from.signal === to.signal || rowOf("connectors", id).passes === undefined);
 
 class Builder {
   private readonly structure: Structure;
@@ -163,7 +162,7 @@ class Builder {
       .filter((source) => isConnected(source, id, pipeline))
       .map((source) => {
         const output = this.outputOf(source);
-        const rate = typeOf(id) === "forward" ? output : null;
+        const rate = rowOf("connectors", id).passes === "toAll" ? output : null;
         this.graph.edges.push({ from: pipelineKey(source), to, rate });
         return rate;
       });

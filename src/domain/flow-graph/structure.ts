@@ -1,19 +1,18 @@
 /** The components and pipelines of a configuration, as the flow graph draws them. */
+import { addressOf } from "../collector/addresses.ts";
+import { listenersOf } from "../collector/listeners.ts";
 import {
   bufferMs,
   connectionOf,
   isLimiter,
   readsLines,
   sampledShare,
-  typeOf,
   warmsUp,
   whyBlind,
 } from "../data-flow/components.ts";
 import { parsePipelines, type Component, type Pipeline } from "../fleet-view/pipelines.ts";
 import { destinationsOf, type Destination } from "../fleet/destinations.ts";
 import { parseRendered } from "../fleet/parse-rendered.ts";
-import { addressOf } from "../forecast/addresses.ts";
-import { listenersOf } from "../forecast/listeners.ts";
 import { valueAt } from "../value-at.ts";
 
 export type Kind = Component["kind"];
@@ -44,7 +43,7 @@ export function structureOf(yaml: string, masked: string): Structure {
   const parts = components.map((component): Part => {
     const { kind, id } = component;
     const settings = valueAt(config, [`${kind}s`, id]);
-    const listeners = kind === "receiver" ? listenersOf(typeOf(id), settings) : [];
+    const listeners = kind === "receiver" ? listenersOf("receivers", id, settings) : [];
     const files = kind === "receiver" && readsLines(id) ? [valueAt(settings, ["include"])].flat() : [];
     const own = destinations.filter(({ path }) => kind === "exporter" && path[1] === id);
     // An address must not reveal what the masked text hides.

@@ -1,5 +1,7 @@
 /** Ordinary telemetry for each kind of receiver. It shows what a change removes, and says nothing about proportions. */
-import { typeOf, words } from "../pipeline-test/components.ts";
+import type { Receiver } from "../collector/catalog/columns.ts";
+import { rowOf } from "../collector/id.ts";
+import { words } from "../pipeline-test/components.ts";
 import { mapAt, mapsAt, OTLP, parseJson, type Payload } from "../pipeline-test/otlp.ts";
 import { shortFormPayloads } from "../pipeline-test/payloads.ts";
 import type { ShortForm, Signal } from "../pipeline-test/test-schema.ts";
@@ -62,15 +64,14 @@ const APPLICATION_METRICS = [
   ...series("sum", "jvm.memory.used", { "jvm.memory.type": "heap" }),
   ...series("gauge", "process.cpu.utilization"),
 ];
-const METRICS: Record<string, Series[]> = {
-  prometheus: [
+const METRICS: Partial<Record<Receiver["sample"], Series[]>> = {
+  targets: [
     ...series("gauge", "up scrape_duration_seconds go_goroutines process_resident_memory_bytes"),
     ...series("sum", "process_cpu_seconds_total http_requests_total", { code: "200", method: "get" }),
   ],
-  kubeletstats: series("gauge", "k8s.node.cpu.usage k8s.pod.memory.working_set container.memory.working_set"),
-  k8scluster: series("gauge", "k8s.deployment.available k8s.pod.phase k8s.container.restarts"),
+  pods: series("gauge", "k8s.node.cpu.usage k8s.pod.memory.working_set container.memory.working_set"),
+  cluster: series("gauge", "k8s.deployment.available k8s.pod.phase k8s.container.restarts"),
 };
-const HOST_LOGS = words("filelog journald syslog windowseventlog tcplog udplog");
 
 export function builtInPayload(
   { id, signal, settings }: { id: string; signal: Signal; settings: unknown },
@@ -78,14 +79,14 @@ export function builtInPayload(
   nowMs: number,
 ): Payload {
   const clock: Clock = (secondsAgo) => timeText(BigInt(nowMs - secondsAgo * 1000) * MILLISECOND);
-  const type = typeOf(id);
+  const row = rowOf("receivers", id);
   const placeholders = (keys: readonly string[]): Attributes => Object.fromEntries(keys.map((key) => [key, "sample"]));
   const origins =
-    type === "hostmetrics" || HOST_LOGS.has(type)
+    row.sample === "hostScrapers" || row.sample === "hostLogs"
       ? [{}]
       : [BUILT_IN_SERVICE, ...mentioned.services].map((name) => ({ ...APPLICATION, "service.name": name }));
   const records =
-    signal === "metrics" ? pointsOf(seriesOf(type, settings, mentioned), clock) : recordsOf(signal, type, clock);
+    signal === "metrics" ? pointsOf(seriesOf(row, settings, mentioned), clock) : recordsOf(signal, row, clock);
   const all = origins.flatMap((origin) =>
     records.map((record) => ({
       ...record,
@@ -101,7 +102,11 @@ export function builtInPayload(
   return { signal, json: JSON.stringify(request) };
 }
 
-function recordsOf(signal: "logs" | "spans", type: string, clock: Clock): ShortForm<"logs" | "spans">[] {
+function recordsOf(
+  signal: "logs" | "spans",
+  { sample, readsLines }: Receiver,
+  clock: Clock,
+): ShortForm<"logs" | "spans">[] {
   const time = clock(1);
   if (signal === "spans")
     return [
@@ -118,8 +123,11 @@ function recordsOf(signal: "logs" | "spans", type: string, clock: Clock): ShortF
       { name: "price order", kind: "internal", attributes: {} },
       ...["/health", "/healthz"].map((path) => ({ name: `GET ${path}`, kind: "server", attributes: probe(path) })),
     ].map((span) => ({ ...span, time }) as ShortForm<"spans">);
-  const attributes =
-    type === "filelog" ? { "log.file.name": "sample.log" } : HOST_LOGS.has(type) ? {} : { ...HTTP, ...PERSONAL };
+  const attributes = readsLines
+    ? { "log.file.name": "sample.log" }
+    : sample === "hostLogs"
+      ? {}
+      : { ...HTTP, ...PERSONAL };
   return [
     ["DEBUG", "cache miss for order 42"],
     ["INFO", "order 42 accepted"],
@@ -131,12 +139,12 @@ function recordsOf(signal: "logs" | "spans", type: string, clock: Clock): ShortF
   ].map(([severity = "", text]) => ({ severity, body: `${severity} ${text}`, attributes, time }));
 }
 
-function seriesOf(type: string, settings: unknown, mentioned: Mentioned): Series[] {
+function seriesOf({ sample }: Receiver, settings: unknown, mentioned: Mentioned): Series[] {
   const isOnHost = (name: string): boolean => /^(?:system|process)\./.test(name);
   const scrapers = Object.keys(mapAt(settings, "scrapers"));
-  const known = type === "hostmetrics" ? scrapers.flatMap((name) => HOST_METRICS[name] ?? []) : METRICS[type];
+  const known = sample === "hostScrapers" ? scrapers.flatMap((name) => HOST_METRICS[name] ?? []) : METRICS[sample];
   const own = known?.length ? known : APPLICATION_METRICS;
-  const more = mentioned.metrics.filter((name) => type !== "hostmetrics" || isOnHost(name));
+  const more = mentioned.metrics.filter((name) => sample !== "hostScrapers" || isOnHost(name));
   return [...own, ...more.flatMap((name): Series[] => (own.some(([it]) => it === name) ? [] : [[name, "sum", {}]]))];
 }
 

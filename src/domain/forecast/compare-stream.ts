@@ -1,6 +1,7 @@
 /** The forecast for one signal of one exporter. It has figures only where the user's sample supports them. */
+import { typeOf } from "../collector/id.ts";
 import { selects } from "../data-flow/components.ts";
-import { CONVERTING_CONNECTORS, isSpanMetrics, typeOf } from "../pipeline-test/components.ts";
+import { converts, isSpanMetrics } from "../pipeline-test/components.ts";
 import { keyOf, type End, type Route } from "./routes.ts";
 import { isSampler, type Step } from "./stand-ins.ts";
 import type { Tally } from "./tally.ts";
@@ -189,7 +190,7 @@ const isComputed = (name: string, all: readonly Step[]): boolean =>
 
 function isVolatile(field: string, steps: Pair<Step[]>): boolean {
   const all = [...steps.before, ...steps.after];
-  const connectors = all.filter(({ id }) => CONVERTING_CONNECTORS.has(typeOf(id)) || isSpanMetrics(id));
+  const connectors = all.filter(({ id }) => converts(id));
   // These connectors set their own timestamps. Except for span metrics, their values also depend on the batching.
   if (connectors.length > 0 && field === "field time") return true;
   if (field === "field value" && connectors.some(({ id }) => !isSpanMetrics(id))) return true;

@@ -2,13 +2,13 @@
  * What a change does to the data, according to the two configurations alone. The messages go into pull request
  * comments, so they have names, hosts and ports, and no other value.
  */
+import { settingAt, usedComponents, wiringOf, type Wiring } from "../collector/config.ts";
 import { referencesOf } from "../diagnostics/references.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { listText } from "../plural.ts";
 import type { ConfigEffect } from "./fact-effects.ts";
 import { narrowedFiles } from "./file-patterns.ts";
 import { signalEffects, type SignalEffect } from "./signal-effects.ts";
-import { usedSettings, wiringOf, type Wiring } from "./used-components.ts";
 
 export type { ConfigEffect };
 
@@ -34,6 +34,11 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
 /** The references that the `new_reference` effects are about. */
 export const newReferences = (before: PlainMap, after: PlainMap): string[] =>
   addedReferences(wiringOf(before), wiringOf(after));
+
+const usedSettings = ({ config }: Wiring): unknown[] => [
+  settingAt(config, "service"),
+  ...usedComponents(config).map((it) => it.settings),
+];
 
 function addedReferences(old: Wiring, now: Wiring): string[] {
   const known = new Set(referencesOf(usedSettings(old)));

@@ -1,10 +1,10 @@
 /** The settings of a receiver or exporter that say where it connects, for which tenant and with which credentials. */
+import { addressOf } from "../collector/addresses.ts";
+import { currentType } from "../collector/id.ts";
 import { isMap } from "../agents/config-compare.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { certaintyOfHeader, certaintyOfName, isConnectionKey, isHeadersKey, isSecretField } from "../secrets/names.ts";
 import { valueAt } from "../value-at.ts";
-import { addressOf } from "./addresses.ts";
-import { currentType } from "./used-components.ts";
 
 export type FactKind = "destination" | "tenant" | "header" | "credentials" | "tls_off" | "tls_unverified";
 /** `label` and `shown` may appear in a message. `value` can be a secret, so it is only compared. */

@@ -1,6 +1,6 @@
 /** Reports the changes and pipelines that a forecast does not cover. */
+import { stepRowOf, typeOf } from "../collector/id.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
-import { BYPASSED_PROCESSORS, typeOf } from "../pipeline-test/components.ts";
 import { mapAt, OTLP, without } from "../pipeline-test/otlp.ts";
 import type { StreamForecast } from "./compare-stream.ts";
 import { receiversOf, type Revisions, type RunPlan } from "./plan-runs.ts";
@@ -20,10 +20,10 @@ export function coverageOf(
   streams: readonly StreamForecast[],
 ): { effects: Finding[]; notes: Finding[] } {
   const { after } = revisions;
-  const changed = changedSteps(revisions, steps);
+  const changed = changedSteps(revisions, steps).filter(({ id }) => stepRowOf(id).batchesBy === undefined);
   const masks = changed.filter(({ id }) => typeOf(id) === "redaction");
-  const limiters = changed.filter(({ id }) => BYPASSED_PROCESSORS.has(typeOf(id)));
-  const unseen = changed.filter(({ id, runs: didRun }) => !didRun && !isSampler(id) && typeOf(id) !== "batch");
+  const limiters = changed.filter(({ id }) => stepRowOf(id).test === "bypassed");
+  const unseen = changed.filter(({ id, runs: didRun }) => !didRun && !isSampler(id));
   const uncovered = after.pipelines.filter((it) =>
     endsOf(after, "receivers", [it]).some((end) => !covered.has(keyOf(end))),
   );

@@ -1,9 +1,9 @@
 /** Finds receivers that may read fewer files. */
+import { usedIds, wiringOf } from "../collector/config.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
 import type { ConfigEffect } from "./fact-effects.ts";
 import { renamesOf } from "./renames.ts";
-import { usedIds, wiringOf } from "./used-components.ts";
 import { matchesGlob } from "../pipeline-test/glob.ts";
 
 const patternsOf = (config: PlainMap, id: string, key: string): string[] =>

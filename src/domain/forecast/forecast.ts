@@ -1,4 +1,5 @@
 /** Runs a fleet's samples through two revisions of one configuration, and compares what each exporter gets. */
+import { writtenPipelines } from "../collector/config.ts";
 import { canonicalJson, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { graphOf, type Feed, type Graph } from "../pipeline-test/graph.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
@@ -15,7 +16,7 @@ import { emptyTally, sumTallies, tallyOf, type Tally } from "./tally.ts";
 import { MIN_ITEMS, type Finding, finding } from "./comparison.ts";
 import { COLLECTOR_FAILS, errorFindings, noErrors, withoutData, type Errors } from "./collector-errors.ts";
 import { mentionedNames } from "./mentioned-names.ts";
-import { isLocalExporter } from "../data-flow/gate/totals.ts";
+import { isLocalExporter } from "../data-flow/components.ts";
 
 type Side = keyof Pair<unknown>;
 /** Starts a collector of the revision's version. An error in the data goes to `errors`, and does not end the run. */
@@ -41,7 +42,7 @@ export function processesAlike({ before, after }: Pair<PlainMap>): boolean {
   const processing = (config: PlainMap): string =>
     canonicalJson([
       ...["receivers", "processors", "connectors", "extensions"].map((kind) => mapAt(config, kind)),
-      mapAt(config, "service", "pipelines"),
+      mapAt(writtenPipelines(config)),
     ]);
   return processing(before) === processing(after);
 }

@@ -2,8 +2,8 @@
  * The services, metrics and attributes that processors single out by name. The built-in sample includes them, so that a
  * rule about a user's own data has something to act on.
  */
+import { typeOf } from "../collector/id.ts";
 import { isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
-import { typeOf } from "../pipeline-test/components.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
 
 export type Mentioned = { services: string[]; metrics: string[]; attributes: string[]; resourceAttributes: string[] };

@@ -1,5 +1,5 @@
 /** Decides what each receiver gets: a sample file, or else the tests' inputs and the built-in sample. */
-import { typeOf } from "../pipeline-test/components.ts";
+import { typeOf } from "../collector/id.ts";
 import type { Feed, Graph } from "../pipeline-test/graph.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
 import { SIGNALS } from "../pipeline-test/test-schema.ts";

@@ -1,8 +1,9 @@
 /** The routes that a receiver's data takes to the exporters, through pipelines and connectors. */
-import { selects, typeOf } from "../data-flow/components.ts";
+import { isConnector, type Pipeline, type Wiring } from "../collector/config.ts";
+import { rowOf, typeOf } from "../collector/id.ts";
+import { selects } from "../data-flow/components.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
-import { isConnector, type Pipeline, type Wiring } from "./used-components.ts";
 
 export type Route = {
   exporter: string;
@@ -14,8 +15,6 @@ export type Route = {
   conditions: string[];
 };
 
-/** These connectors choose among their pipelines. */
-const BRANCHING = new Set(["routing", "failover", "roundrobin"]);
 /** The limit for one pipeline and exporter. Chained connectors can multiply the routes without bound. */
 const MAX_ROUTES = 16;
 
@@ -26,13 +25,14 @@ export function createRouteReader(wiring: Wiring): (receiver: string, signal: st
     ({ id }) => id,
   );
   const through = (id: string, signal: string): Route[] => {
-    if (!isConnector(wiring, id)) return [{ exporter: id, signal, madeBy: "", conditions: [] }];
+    if (!isConnector(wiring.config, id)) return [{ exporter: id, signal, madeBy: "", conditions: [] }];
     const type = typeOf(id);
-    const keepsData = type === "forward" || BRANCHING.has(type);
+    const { passes } = rowOf("connectors", id);
+    const keepsData = passes !== undefined;
     const made = `${type} ${canonicalJson(valueAt(wiring.config, ["connectors", id]) ?? {})}`;
     return (fedBy.get(id) ?? []).flatMap(({ pipeline }) => {
       if (keepsData && pipeline.signal !== signal) return [];
-      const condition = BRANCHING.has(type) ? [`${id} ${pipeline.name}`] : keepsData ? [] : [made];
+      const condition = passes === "toSome" ? [`${id} ${pipeline.id}`] : keepsData ? [] : [made];
       return routesOf(pipeline).map((it) => ({
         ...it,
         madeBy: keepsData || it.madeBy !== "" ? it.madeBy : type,

@@ -1,9 +1,10 @@
 /** Finds the receivers and exporters of one configuration in another, whatever their IDs are there. */
+import { usedIds, wiringOf, type Wiring } from "../collector/config.ts";
+import { currentType, parseId } from "../collector/id.ts";
+import { listenersOf, type Listener } from "../collector/listeners.ts";
 import { canonicalJson, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
 import { factsKey, factsOf, type Fact } from "./connection-facts.ts";
-import { listenersOf, type Listener } from "./listeners.ts";
-import { currentType, usedIds, wiringOf, type Wiring } from "./used-components.ts";
 
 type Kind = "receivers" | "exporters";
 /** A receiver or exporter. `place`, `identity` and `settings` can contain secrets, so they are only compared. */
@@ -28,7 +29,7 @@ export const terminalsOf = (wiring: Wiring, kind: Kind, signal?: string): Termin
     const settings = valueAt(wiring.config, [kind, id]) ?? {};
     const signals = [...new Set(wiring.pipelines.flatMap((it) => (it[kind].includes(id) ? it.signal : [])))];
     const facts = factsOf(settings, valueAt(wiring.config, ["extensions"]), signal === undefined ? signals : [signal]);
-    const listeners = kind === "receivers" ? listenersOf(type, settings) : [];
+    const listeners = kind === "receivers" ? listenersOf(kind, id, settings) : [];
     const place =
       listeners.length > 0
         ? listeners.map(({ protocol, host, port }) => `${protocol} ${host} ${port}`).join()
@@ -46,7 +47,7 @@ export const terminalsOf = (wiring: Wiring, kind: Kind, signal?: string): Termin
   });
 
 type Likeness = (it: Terminal) => string;
-const nameOf: Likeness = ({ id, type }) => `${type}/${id.split("/").slice(1).join("/")}`;
+const nameOf: Likeness = ({ id, type }) => `${type}/${parseId(id).name ?? ""}`;
 
 /** Keys for matching an old component with a new one, strictest first. */
 const SAME_PLACE: readonly Likeness[] = [

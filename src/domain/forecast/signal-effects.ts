@@ -1,10 +1,11 @@
 /** What a change does to the exporters, receivers and routes of one signal. */
-import { isLocalExporter } from "../data-flow/gate/totals.ts";
+import type { Wiring } from "../collector/config.ts";
+import { rowOf } from "../collector/id.ts";
+import { covers } from "../collector/listeners.ts";
+import { isLocalExporter } from "../data-flow/components.ts";
 import { factEffects, hostsText } from "./fact-effects.ts";
-import { covers } from "./listeners.ts";
 import { pairUp, SAME_PLACE_OR_NAME, terminalsOf, type Terminal } from "./renames.ts";
 import { copiesOf, createRouteReader, type Route } from "./receiver-routes.ts";
-import type { Wiring } from "./used-components.ts";
 
 /** If `message` is a function, it is called with the names of all signals that have this effect. */
 export type SignalEffect = { code: string; message: string | ((signals: string) => string) };
@@ -14,7 +15,7 @@ type Sides = { before: Terminal[]; after: Terminal[]; pairs: Map<Terminal, Termi
 function sidesOf(old: Wiring, now: Wiring, kind: "receivers" | "exporters", signal: string): Sides {
   const read = (wiring: Wiring) =>
     terminalsOf(wiring, kind, signal).filter(({ id }) =>
-      kind === "exporters" ? !isLocalExporter(id) : !/^nop\b/.test(id),
+      kind === "exporters" ? !isLocalExporter(id) : !rowOf(kind, id).isIdle,
     );
   const [before, after] = [read(old), read(now)];
   const pairs = pairUp(before, after, SAME_PLACE_OR_NAME);

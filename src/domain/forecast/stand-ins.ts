@@ -2,17 +2,10 @@
  * Makes any configuration runnable without a written test. Components that cannot run are replaced by pass-through
  * stubs, and the forecast reports which figures are unavailable as a result.
  */
+import { rowOf, typeOf } from "../collector/id.ts";
+import { selectionOf } from "../collector/steps.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
-import {
-  BYPASSED_PROCESSORS,
-  CONVERTING_CONNECTORS,
-  DETECTORS,
-  isSpanMetrics,
-  RUNNING_PROCESSORS,
-  SAME_SIGNAL_CONNECTORS,
-  typeOf,
-  words,
-} from "../pipeline-test/components.ts";
+import { converts } from "../pipeline-test/components.ts";
 import type { Graph } from "../pipeline-test/graph.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
 import type { TestSpec } from "../pipeline-test/test-schema.ts";
@@ -21,9 +14,6 @@ export type Settings = Pick<TestSpec, "env" | "providers" | "stubs" | "featureGa
 /** A processor or connector. `text` is its type and settings, so it does not change with a rename. */
 export type Step = { id: string; text: string; runs: boolean; noFigure?: string };
 
-/** Processors that can run with a placeholder for an unset reference, because its value never makes them drop data. */
-const TAKES_PLACEHOLDERS = words("attributes metricstransform resource transform");
-const KEEPS_COUNTS = new Set([...BYPASSED_PROCESSORS, ...DETECTORS, "batch"]);
 const REFERENCE = /(?<!\$)\$\{(?:(?:env:)?([A-Za-z_]\w*)|(?!env:|yaml:)([A-Za-z][\w+.-]+:[^{}]*))\}/g;
 
 /** `isLarge`: whether the input is large enough for a random sampler to leave something of everything. */
@@ -35,33 +25,32 @@ export function stepsOf(graph: Graph, settings: Settings, isLarge: boolean): Map
   return new Map(
     used.map(([id, kind]) => {
       const text = `${typeOf(id)} ${canonicalJson(mapAt(graph.config, kind, id))}`;
-      return [id, { id, text, ...treatmentOf(id, text, settings, isLarge) }];
+      return [id, { id, text, ...treatmentOf({ kind, id, text }, settings, isLarge) }];
     }),
   );
 }
 
-function treatmentOf(id: string, text: string, settings: Settings, isLarge: boolean): Omit<Step, "id" | "text"> {
+type Written = { kind: "processors" | "connectors"; id: string; text: string };
+
+function treatmentOf({ kind, id, text }: Written, settings: Settings, isLarge: boolean): Omit<Step, "id" | "text"> {
   const type = typeOf(id);
-  const skipped = (reason: string) => ({
-    runs: false,
-    ...(!KEEPS_COUNTS.has(type) && { noFigure: `${id} ${reason}` }),
-  });
-  const isConverting = CONVERTING_CONNECTORS.has(type) || isSpanMetrics(id);
+  const { test, batchesBy, takesPlaceholders } = rowOf(kind, id);
+  const keepsCounts = test === "stubbed" || batchesBy !== undefined;
+  const skipped = (reason: string) => ({ runs: false, ...(!keepsCounts && { noFigure: `${id} ${reason}` }) });
   const [unset] = unsetReferences(text, settings);
-  if (BYPASSED_PROCESSORS.has(type)) return { runs: true };
+  if (test === "bypassed") return { runs: true };
   if (Object.hasOwn(settings.stubs ?? {}, id)) return skipped("is stubbed by a test");
   if (type === "tailsampling") return skipped("decides on whole traces, which a sample does not have");
-  if (!RUNNING_PROCESSORS.has(type) && !SAME_SIGNAL_CONNECTORS.has(type) && !isConverting)
-    return skipped("cannot run outside a host");
-  if (unset !== undefined && !TAKES_PLACEHOLDERS.has(type)) return skipped(`uses ${unset[0]}, which no test sets`);
+  if (test !== "runs" && test !== "runsApart") return skipped("cannot run outside a host");
+  if (unset !== undefined && !takesPlaceholders) return skipped(`uses ${unset[0]}, which no test sets`);
   if (isSampler(id) && !isLarge && !/"sampling_percentage":0[,}]/.test(text)) return skipped("needs a larger sample");
-  if (isConverting) return { runs: true, noFigure: `${id} emits by batch or by timer, not by record` };
+  if (converts(id)) return { runs: true, noFigure: `${id} emits by batch or by timer, not by record` };
   return type === "filter" && /\bNow\(/.test(text)
     ? { runs: true, noFigure: `${id} depends on the records' age` }
     : { runs: true };
 }
 
-export const isSampler = (id: string): boolean => typeOf(id).includes("sampl");
+export const isSampler = (id: string): boolean => selectionOf(id) === "bySampling";
 
 const unsetReferences = (text: string, { env = {}, providers = {} }: Settings): RegExpExecArray[] =>
   [...text.matchAll(REFERENCE)].filter(([, name, uri]) =>

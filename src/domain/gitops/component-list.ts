@@ -4,15 +4,11 @@
  */
 import { parseDocument } from "yaml";
 import { z } from "zod";
+import { COMPONENT_SECTIONS, type ComponentSection } from "../collector/catalog/catalog.ts";
+import type { Component } from "../collector/config.ts";
+import { parseId, renameOf } from "../collector/id.ts";
 import { closest } from "../config/closest.ts";
-import {
-  COMPONENT_SECTIONS,
-  definitionOf,
-  typeOf,
-  type Component,
-  type ComponentSection,
-} from "../fleet/components.ts";
-import { renameOf } from "../fleet/renamed-components.ts";
+import { definitionOf } from "../fleet/components.ts";
 import type { RenderProblem } from "../fleet/render-problem.ts";
 import type { IssueCode } from "./issue-codes.ts";
 import type { Blueprint } from "./kinds.ts";
@@ -59,7 +55,7 @@ export function validateComponents(
 ): RenderProblem[] {
   return components.flatMap((component): RenderProblem[] => {
     const known = list[component.section];
-    const type = typeOf(component);
+    const { type } = parseId(component.id);
     const rename = renameOf(component.section, type);
     // A build that lists the new name also accepts the old one, but not the other way around.
     if (known.includes(type) || (rename !== undefined && known.includes(rename.name))) return [];

@@ -5,6 +5,7 @@
  * that dump can start and report the same dump while it behaves differently, so no check can prove it. Only a
  * configuration as written is imported: the file that `reports_raw_config` adds, or the one that the server sent.
  */
+import { listedIds, pipelinesOf } from "../collector/config.ts";
 import { isMap, resourceAttributes } from "../agents/config-compare.ts";
 import { isOpampExtension } from "../fleet/components.ts";
 import { valueAt } from "../value-at.ts";
@@ -106,20 +107,17 @@ function removeSupervisorTelemetry(config: Config, attributes: readonly string[]
   else delete telemetry["resource"];
 }
 
-const ENDS = ["receivers", "exporters"];
+const ENDS = ["receivers", "exporters"] as const;
 /** The supervisor and the server each add a pipeline from `nop` to `nop`, because a collector needs one to start. */
 const isIdle = (pipeline: unknown): boolean => ENDS.every((end) => isSame(valueAt(pipeline, [end]), ["nop"]));
 
 const ownPipelines = (config: unknown): string[] =>
-  Object.entries(mapAt(config, "service", "pipelines"))
-    .flatMap(([name, pipeline]) => (isIdle(pipeline) ? [] : name))
+  pipelinesOf(config)
+    .flatMap((it) => (isIdle(it) ? [] : it.id))
     .toSorted();
 
 function removeIdlePipelines(config: Config): void {
   const pipelines = mapAt(config, "service", "pipelines");
   for (const [name, pipeline] of Object.entries(pipelines)) if (isIdle(pipeline)) delete pipelines[name];
-  for (const end of ENDS) {
-    const ids = Object.values(pipelines).flatMap((pipeline) => valueAt(pipeline, [end]));
-    if (!ids.includes("nop")) delete mapAt(config, end)["nop"];
-  }
+  for (const end of ENDS) if (!listedIds(config, end).includes("nop")) delete mapAt(config, end)["nop"];
 }

@@ -1,8 +1,9 @@
 /**
  * Finds common mistakes in a rendered configuration: settings that a collector accepts but that are rarely intended.
  */
-import { componentsOf, type Component } from "../fleet/components.ts";
-import { isHostBound, whyBlind } from "../data-flow/components.ts";
+import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
+import { componentsOf, listedIds, pipelinesOf, type Component, type Pipeline } from "../collector/config.ts";
+import { isHostBound, isLimiter, whyBlind } from "../data-flow/components.ts";
 import { disablesMetrics } from "../data-flow/metrics-endpoint.ts";
 import { UNAVAILABLE_TEXT } from "../data-flow/summary.ts";
 import { topologyOf } from "../data-flow/topology.ts";
@@ -20,24 +21,13 @@ export type Mistake = {
 };
 
 const entriesOf = (value: Plain | undefined): [string, Plain][] => (isPlainMap(value) ? Object.entries(value) : []);
-const listOf = (value: Plain | undefined): Plain[] => (Array.isArray(value) ? value : value ? [value] : []);
 
 export function findMistakes(config: Plain): Mistake[] {
-  const pipelines = entriesOf(valueAt(config, ["service", "pipelines"]));
-  const inPipelines = (role: string): Plain[] => pipelines.flatMap(([, it]) => listOf(valueAt(it, [role])));
-  const used = {
-    receivers: inPipelines("receivers"),
-    processors: inPipelines("processors"),
-    exporters: inPipelines("exporters"),
-    connectors: [...inPipelines("receivers"), ...inPipelines("exporters")],
-    // the supervisor enables its own extension
-    extensions: [...listOf(valueAt(config, ["service", "extensions"])), "opamp"],
-  };
-  const listed = new Map(Object.entries(used).map(([section, ids]) => [section, new Set(ids)]));
+  const listed = new Map(COMPONENT_SECTIONS.map((section) => [section, new Set(listedIds(config, section))]));
+  // The supervisor enables its own extension.
+  listed.get("extensions")?.add("opamp");
   // A list that the host resolves may name any component.
-  const resolvedOnHost = Object.entries(used).flatMap(([section, ids]) =>
-    ids.some((id) => typeof id === "string" && id.includes("${")) ? [section] : [],
-  );
+  const resolvedOnHost = [...listed].flatMap(([section, ids]) => ([...ids].join().includes("${") ? section : []));
   const ofComponent = ({ section, id }: Component): Mistake[] => {
     // The endpoint of a scraper is the address that it connects to.
     const mayListen = section === "receivers" && !isHostBound(id);
@@ -52,7 +42,7 @@ export function findMistakes(config: Plain): Mistake[] {
     disablesMetrics(config) ? UNAVAILABLE_TEXT.disabled : null,
   );
   return [
-    ...pipelines.flatMap(findLateLimiter),
+    ...pipelinesOf(config).flatMap(findLateLimiter),
     ...metrics,
     ...findBlindExporters(config),
     ...findTraps(config).map((it): Mistake => ({ ...it, code: "data_loss_trap" })),
@@ -79,9 +69,8 @@ function findBlindExporters(config: Plain): Mistake[] {
   return topologyOf(config).outputs.flatMap(({ id, blind }) => blindAt(config, ["exporters", id], blind));
 }
 
-function findLateLimiter([name, pipeline]: [string, Plain]): Mistake[] {
-  const processors = listOf(valueAt(pipeline, ["processors"])).filter((id) => typeof id === "string");
-  const at = processors.findIndex((id) => /^memory_limiter(?:\/|$)/.test(id));
+function findLateLimiter({ id: name, processors }: Pipeline): Mistake[] {
+  const at = processors.findIndex(isLimiter);
   if (at < 1) return [];
   const message = `the pipeline ${name} runs ${processors[0]} before ${processors[at]}`;
   return [

@@ -1,5 +1,5 @@
 /** Reads the output of a failed `otelcol validate`: each error with its place in the configuration. */
-import { COMPONENT_SECTIONS } from "../fleet/components.ts";
+import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import type { Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";

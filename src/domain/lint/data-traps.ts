@@ -1,5 +1,7 @@
 /** Processors that are well known to drop more than their author means, depending on data that no check has seen. */
-import { typeOf } from "../data-flow/components.ts";
+import type { TrapName } from "../collector/catalog/columns.ts";
+import { pipelinesOf } from "../collector/config.ts";
+import { rowOf } from "../collector/id.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import type { Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";
@@ -51,22 +53,15 @@ const serviceNameRemoved: Check = (settings) =>
     (it) => /keep_keys\(\s*resource\.attributes\b/.test(it) && !/service\.name|\bwhere\b/.test(it),
   ) && "removes service.name, so a backend cannot tell services apart; add it to keep_keys";
 
-const CHECKS: Readonly<Record<string, readonly Check[]>> = {
-  filter: [severityFloor, failingParser],
-  probabilisticsampler: [samplerWithoutId],
-  transform: [failingParser, serviceNameRemoved],
-};
+const CHECKS: Record<TrapName, Check> = { severityFloor, failingParser, samplerWithoutId, serviceNameRemoved };
 
 export function findTraps(config: Plain): Trap[] {
-  const [processors, pipelines] = [valueAt(config, ["processors"]), valueAt(config, ["service", "pipelines"])];
-  return Object.entries(isPlainMap(processors) ? processors : {}).flatMap(([id, value]) => {
-    const checks = Object.hasOwn(CHECKS, typeOf(id)) ? (CHECKS[typeOf(id)] ?? []) : [];
-    const signals = Object.entries(checks.length > 0 && isPlainMap(pipelines) ? pipelines : {}).flatMap(([name, it]) =>
-      textsIn(valueAt(it, ["processors"])).includes(id) ? name.split("/", 1) : [],
-    );
-    return (signals.length === 0 ? [] : checks).flatMap((check) => {
-      const effect = check(value ?? {}, signals);
+  const [processors, pipelines] = [valueAt(config, ["processors"]), pipelinesOf(config)];
+  return Object.entries(isPlainMap(processors) ? processors : {}).flatMap(([id, value]) =>
+    (rowOf("processors", id).traps ?? []).flatMap((trap) => {
+      const signals = pipelines.flatMap((it) => (it.processors.includes(id) ? it.signal : []));
+      const effect = signals.length > 0 && CHECKS[trap](value ?? {}, signals);
       return effect === false ? [] : { path: ["processors", id], value: value ?? {}, message: `${id} ${effect}` };
-    });
-  });
+    }),
+  );
 }

@@ -1,24 +1,23 @@
 /** The pipelines of a configuration, and which of them a test's input reaches. */
-import type { PlainMap } from "../gitops/parse/plain-json.ts";
-import { valueAt } from "../value-at.ts";
-import { SAME_SIGNAL_CONNECTORS, typeOf } from "./components.ts";
+import { pipelineOf, writtenPipelines, type Pipeline as Lists } from "../collector/config.ts";
+import { rowOf } from "../collector/id.ts";
+import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapAt, OTLP, type Payload } from "./otlp.ts";
 import { CannotTest, suggestion } from "./problem.ts";
 import { resolveReferences } from "./references.ts";
 import { SIGNALS, type Input, type Signal, type TestSpec } from "./test-schema.ts";
 
-export type Pipeline = { id: string; signal: Signal; receivers: string[]; processors: string[]; exporters: string[] };
+export type Pipeline = Lists<Signal>;
 export type Graph = { config: PlainMap; pipelines: Pipeline[]; connectors: ReadonlySet<string> };
 /** The input of one receiver: requests, or the lines of a file. */
 export type Feed = Pick<Input, "headers" | "lines" | "file"> & { receiver: string; payloads: Payload[] };
 
 export function graphOf(config: PlainMap, spec: TestSpec): Graph {
-  const resolved = resolveReferences(mapAt(config, "service")["pipelines"] ?? {}, spec, "service.pipelines");
+  const resolved = resolveReferences((writtenPipelines(config) ?? {}) as Plain, spec, "service.pipelines");
   const pipelines = Object.entries(mapAt(resolved)).flatMap(([id, lists]): Pipeline[] => {
-    const signal = SIGNALS.find((it) => OTLP[it].pipeline === typeOf(id));
-    const ids = (key: string): string[] => [valueAt(lists, [key])].flat().filter((it) => typeof it === "string");
-    if (signal === undefined) return [];
-    return [{ id, signal, receivers: ids("receivers"), processors: ids("processors"), exporters: ids("exporters") }];
+    const pipeline = pipelineOf(id, lists);
+    const signal = SIGNALS.find((it) => OTLP[it].pipeline === pipeline.signal);
+    return signal === undefined ? [] : [{ ...pipeline, signal }];
   });
   return { config, pipelines, connectors: new Set(Object.keys(mapAt(config, "connectors"))) };
 }
@@ -39,7 +38,7 @@ export function reachable(graph: Graph, feeds: readonly Feed[], passes: (connect
 export const connects = (id: string, from: Pipeline, to: Pipeline): boolean =>
   from.exporters.includes(id) &&
   to.receivers.includes(id) &&
-  (from.signal === to.signal || !SAME_SIGNAL_CONNECTORS.has(typeOf(id)));
+  (from.signal === to.signal || rowOf("connectors", id).passes === undefined);
 
 function entriesOf({ pipelines, config }: Graph, { receiver, payloads, lines }: Feed): Pipeline[] {
   const path = ["input", receiver];

@@ -2,8 +2,10 @@
  * Plans what a collector runs for a test: the pipelines that the input reaches, between receivers and exporters of our
  * own. Only listed components are copied, so `service.telemetry` and other extensions never reach the collector.
  */
+import { rowOf } from "../collector/id.ts";
+import { buffers, keptHeaders } from "../collector/steps.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
-import { BYPASSED_PROCESSORS, DETECTORS, isSpanMetrics, typeOf } from "./components.ts";
+import { isSpanMetrics } from "./components.ts";
 import { fileLogReceiver } from "./file-log.ts";
 import { connects, reachable, type Feed, type Graph, type Pipeline } from "./graph.ts";
 import { inputFacts, type InputFacts } from "./input-facts.ts";
@@ -123,7 +125,7 @@ function receiverOf(
       entry: otlpEntry(feed, index, metadataOf(graph, spec, feed).keep.length > 0, receiverAuth(graph, spec, feed)),
       replaced: receiverReplacements(graph, spec, feed, settingsIn(graph, spec, pipelines)),
     };
-  if (typeOf(id) !== "filelog")
+  if (!rowOf("receivers", id).readsLines)
     throw new CannotTest(`lines require a file log receiver. Give ${id} logs instead.`, ["input", id, "lines"]);
   const path = `input-${index}.log`;
   const replacement = fileLogReceiver(settingsOf(graph, spec, "receiver", id), spec, feed, path);
@@ -142,23 +144,26 @@ const settingsIn = (graph: Graph, spec: TestSpec, pipelines: readonly Pipeline[]
 
 /** Notes about the components that do not run in the test. */
 function omissions(graph: Graph, spec: TestSpec, routes: readonly { feed: Feed; pipelines: Pipeline[] }[]): string[] {
-  const among = (types: ReadonlySet<string>): string[] =>
+  const among = (test: "stubbed" | "bypassed"): string[] =>
     [...new Set(routes.flatMap(({ pipelines }) => pipelines.flatMap((it) => it.processors)))].filter(
-      (id) => types.has(typeOf(id)) && !isStubbed(spec, id),
+      (id) => rowOf("processors", id).test === test && !isStubbed(spec, id),
     );
   const losesHeaders = (id: string): boolean =>
-    typeOf(id) === "groupbytrace" &&
+    buffers(id, mapAt(graph.config, "processors", id)) &&
     routes.some(
       ({ feed, pipelines }) =>
         metadataOf(graph, spec, feed).keep.length > 0 &&
         pipelines.some((it) => it.processors.includes(id)) &&
         readsHeaders(settingsIn(graph, spec, pipelines)),
     );
-  const effectOf = (id: string): string =>
-    losesHeaders(id) ? "on a host, the components behind it do not see the request's headers" : "it changes no record";
+  const effectOf = (id: string): string => {
+    if (!losesHeaders(id)) return "it changes no record";
+    const kept = keptHeaders(id, mapAt(graph.config, "processors", id)).join(", ");
+    return `on a host, the components behind it do not see the request's headers${kept && `, except ${kept}`}`;
+  };
   return [
-    ...among(DETECTORS).map((id) => `${id} is stubbed and adds nothing. Set stubs: {${id}: {resource: {KEY: VALUE}}}`),
-    ...among(BYPASSED_PROCESSORS).map((id) => `${id} is bypassed; ${effectOf(id)}`),
+    ...among("stubbed").map((id) => `${id} is stubbed and adds nothing. Set stubs: {${id}: {resource: {KEY: VALUE}}}`),
+    ...among("bypassed").map((id) => `${id} is bypassed; ${effectOf(id)}`),
     ...routes
       .filter(
         ({ feed }) =>

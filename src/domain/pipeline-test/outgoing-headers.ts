@@ -2,9 +2,11 @@
  * Runs the part of an exporter's `headers_setter` that needs no network, file or missing variable. The real extension
  * then shows whether the pipeline kept the request's metadata.
  */
+import { parseId, rowOf, typeOf } from "../collector/id.ts";
+import { losesContext } from "../collector/steps.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
-import { typeOf, words } from "./components.ts";
+import { words } from "./components.ts";
 import { reachable, type Feed, type Graph, type Pipeline } from "./graph.ts";
 import { mapAt, mapsAt } from "./otlp.ts";
 import { CannotTest } from "./problem.ts";
@@ -28,7 +30,6 @@ type Scene = { graph: Graph; spec: TestSpec; feeds: readonly Feed[]; id: string;
 
 /** Any other key, such as `value_file`, may read the host. */
 const SAFE_KEYS = words("action default_value from_attribute from_context key value");
-const BUFFERS = words("batch interval logdedup logstransform tailsampling");
 const RUNNABLE_AUTH =
   "Only basicauth with htpasswd.inline runs, if the test checks headers, sets its variables and sends authorization";
 const lower = (value: unknown): string => (scalarOf(value) ?? "").toLowerCase();
@@ -52,7 +53,7 @@ export function outgoingHeaders(
   const nameOf = (key: Plain | undefined): string => lower(resolveKnown(key ?? null, spec));
   const own = ownHeaders(exporter["headers"]);
   const found: OutgoingHeaders = {
-    type: setter.replace(/\/.*/s, ""),
+    type: parseId(setter).type,
     names: [],
     actions: [],
     fixed: {},
@@ -98,7 +99,7 @@ function requireFaithful(action: PlainMap, scene: Scene): void {
   );
   if (key === undefined && feeds.some((feed) => receiverAuth(graph, spec, feed) === undefined))
     throw new CannotTest(`from_attribute needs the receiver's auth. ${RUNNABLE_AUTH}`);
-  const loss = feeds.length === 0 ? undefined : (exporterLoss(key, scene) ?? processorLoss({ ...scene, feeds }));
+  const loss = feeds.length === 0 ? undefined : (exporterLoss(key, scene) ?? processorLoss(key, { ...scene, feeds }));
   if (loss !== undefined) throw new CannotTest(`on a host, its source is lost in ${loss}`);
 }
 
@@ -117,7 +118,7 @@ function exporterLoss(key: string | undefined, { exporter }: Scene): string | un
 /**
  * Finds a bypassed or stubbed processor that would drop request metadata on a host. Processors that run need no check.
  */
-function processorLoss({ graph, spec, feeds, id }: Scene): string | undefined {
+function processorLoss(key: string | undefined, { graph, spec, feeds, id }: Scene): string | undefined {
   const reached = reachable(graph, feeds, () => true);
   const upstream = new Set(reached.filter((it) => it.exporters.includes(id)));
   const feedsInto = (from: Pipeline, to: Pipeline): boolean =>
@@ -125,6 +126,7 @@ function processorLoss({ graph, spec, feeds, id }: Scene): string | undefined {
   for (const to of upstream) for (const from of reached) if (feedsInto(from, to)) upstream.add(from);
   const buffer = [...upstream]
     .flatMap((it) => it.processors)
-    .find((it) => typeOf(it) === "groupbytrace" || (isStubbed(spec, it) && BUFFERS.has(typeOf(it))));
+    .filter((it) => rowOf("processors", it).test === "bypassed" || isStubbed(spec, it))
+    .find((it) => losesContext(it, resolveKnown(mapAt(graph.config, "processors", it), spec), key));
   return buffer && `processor ${buffer}`;
 }

@@ -1,15 +1,8 @@
 /** What a test runs in place of each processor and connector. */
+import { rowOf, typeOf } from "../collector/id.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
-import {
-  BYPASSED_PROCESSORS,
-  CONVERTING_CONNECTORS,
-  DETECTORS,
-  refusal,
-  RUNNING_PROCESSORS,
-  SAME_SIGNAL_CONNECTORS,
-  typeOf,
-} from "./components.ts";
+import { refusal } from "./components.ts";
 import { hasZone, ZONE_NOTE } from "./file-log-rules.ts";
 import type { Graph } from "./graph.ts";
 import type { InputFacts } from "./input-facts.ts";
@@ -38,23 +31,24 @@ export function settingsOf({ config }: Graph, spec: TestSpec, kind: string, id: 
 /** Throws CannotTest. */
 export function processorOf(graph: Graph, spec: TestSpec, id: string, index: number, facts: InputFacts): Processor {
   const [type, owner] = [typeOf(id), `processor ${id}`];
+  const { test, isLimiter } = rowOf("processors", id);
   const known = (): PlainMap => mapAt(resolveKnown(mapAt(graph.config, "processors", id), spec));
-  if (isStubbed(spec, id) || DETECTORS.has(type)) {
+  if (isStubbed(spec, id) || test === "stubbed") {
     const [onHost, otherwise] = [known(), "the test says what its stub does"];
     const stub = stubSettings(onHost, spec, id);
     const replacement = { owner, onHost, inTest: mapAt(stub), rules: stubRules(onHost, spec, id), otherwise };
     return stub === undefined ? replacement : { ...replacement, runsAs: `resource/myrctl-${index}` };
   }
   if (type === "groupbytrace") return { owner, onHost: known(), ...groupByTrace(facts) };
-  if (BYPASSED_PROCESSORS.has(type)) {
-    const problem = limiterProblem(valueAt(graph.config, ["processors", id]));
+  if (test === "bypassed") {
+    const problem = isLimiter && limiterProblem(valueAt(graph.config, ["processors", id]));
     if (problem !== undefined) throw new CannotTest(`processor ${id} cannot run on a host: ${problem}`);
-    return { owner, onHost: known(), inTest: {}, rules: {}, otherwise: "it depends on the host's memory" };
+    return { owner, onHost: known(), inTest: {}, rules: {}, otherwise: "it changes no record" };
   }
-  if (!RUNNING_PROCESSORS.has(type)) throw new CannotTest(refusal("processor", id));
+  if (test !== "runs") throw new CannotTest(refusal("processor", id));
   const onHost = settingsOf(graph, spec, "processor", id);
   if (type === "tailsampling") return { owner, onHost, runsAs: id, ...tailSampling(onHost, facts) };
-  const rules = { ...stalenessRules(type, facts), ...zoneRules(onHost, spec) };
+  const rules = { ...stalenessRules(id, facts), ...zoneRules(onHost, spec) };
   return { owner, onHost, runsAs: id, inTest: onHost, rules };
 }
 
@@ -69,8 +63,7 @@ function zoneRules(settings: PlainMap, { env }: TestSpec): Rules {
 /** Throws CannotTest. */
 export function connectorOf(graph: Graph, spec: TestSpec, id: string): Replacement {
   const type = typeOf(id);
-  if (!SAME_SIGNAL_CONNECTORS.has(type) && !CONVERTING_CONNECTORS.has(type))
-    throw new CannotTest(refusal("connector", id));
+  if (rowOf("connectors", id).test !== "runs") throw new CannotTest(refusal("connector", id));
   const onHost = settingsOf(graph, spec, "connector", id);
   const isChecked = (pipeline: Plain): boolean =>
     graph.pipelines.some((it) => it.id === pipeline && it.exporters.some((to) => spec.expect?.[to] !== undefined));

@@ -1,6 +1,6 @@
 /** Runs a receiver's `basicauth` for a test that checks headers, because `from_attribute` reads its result. */
+import { typeOf } from "../collector/id.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
-import { typeOf } from "./components.ts";
 import type { Feed, Graph } from "./graph.ts";
 import { mapAt } from "./otlp.ts";
 import { CannotTest } from "./problem.ts";

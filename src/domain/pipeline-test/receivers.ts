@@ -1,6 +1,6 @@
 /** Describes how a test differs from a host because its requests go to a substitute OTLP receiver. */
+import { typeOf } from "../collector/id.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
-import { typeOf } from "./components.ts";
 import type { Feed, Graph } from "./graph.ts";
 import { mapAt, mapsAt } from "./otlp.ts";
 import { receiverAuth } from "./receiver-auth.ts";

@@ -1,7 +1,7 @@
 /** A processor's stub passes all data on, and adds the resource attributes that the test gives it. */
+import { typeOf } from "../collector/id.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
-import { typeOf } from "./components.ts";
 import { mapAt, mapsAt } from "./otlp.ts";
 import { isSetTo, literal } from "./references.ts";
 import type { Rules } from "./replacement.ts";

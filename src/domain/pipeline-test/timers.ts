@@ -1,4 +1,5 @@
 /** Processors that depend on when data arrives. A test sends all its input at once, whatever its timestamps say. */
+import { rowOf } from "../collector/id.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import type { InputFacts } from "./input-facts.ts";
 import { mapsAt, without } from "./otlp.ts";
@@ -71,8 +72,8 @@ export function groupByTrace({ spans }: InputFacts): Changed {
 }
 
 /** These processors run unchanged, but no series becomes stale within a test. */
-export function stalenessRules(type: string, { pointGapMs }: InputFacts): Rules {
+export function stalenessRules(id: string, { pointGapMs }: InputFacts): Rules {
   const effect = "two points of a metric are more than %s apart. A host starts the series again, but the test does not";
-  if (type === "deltatocumulative") return timerRule("max_stale", "5m", pointGapMs, effect);
-  return type === "cumulativetodelta" ? timerRule("max_staleness", "1h", pointGapMs, effect) : {};
+  const { forgetsAfter } = rowOf("processors", id);
+  return forgetsAfter === undefined ? {} : timerRule(...forgetsAfter, pointGapMs, effect);
 }

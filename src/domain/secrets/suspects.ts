@@ -1,4 +1,5 @@
 /** Masks the words that only look like secrets, in a configuration that nobody has reviewed for display. */
+import { writtenPipelines } from "../collector/config.ts";
 import { isMap } from "../agents/config-compare.ts";
 import { findInComparisons } from "./attributes.ts";
 import { itemPlace, labelOf, memberPlace, rootPlace, type Place } from "./place.ts";
@@ -11,7 +12,7 @@ const DOMAIN = /(?<![\w./-])[a-z\d-]{1,63}(?:\.[a-z\d-]{1,63}){1,7}\.[a-z]{2,12}
 export function maskSuspects(config: unknown): unknown {
   // Keys are never masked, so the references to a component or a pipeline must not be either.
   const sections = isMap(config) ? Object.values(config) : [];
-  const maps = [...sections, ...sections.map((it) => (isMap(it) ? it["pipelines"] : undefined))].filter(isMap);
+  const maps = [...sections, writtenPipelines(config)].filter(isMap);
   const ids = new Set(maps.flatMap((map) => Object.keys(map)));
   const mask = (value: unknown, place: Place): unknown => {
     if (typeof value === "string") return ids.has(value) ? value : replaceRanges(value, suspectsIn(value, place));

@@ -1,8 +1,9 @@
 /** Where a collector answers health checks, according to the configuration that it runs with. */
+import { listedIds } from "../collector/config.ts";
+import { rowOf } from "../collector/id.ts";
 import { isMap } from "../agents/config-compare.ts";
-import { enabledExtensions, expandVariables, type Environment } from "./collector-launch.ts";
+import { expandVariables, type Environment } from "./collector-launch.ts";
 
-const HEALTH_EXTENSION = /^(?:health_check|healthcheckv2)(?:\/|$)/;
 const DEFAULT_ENDPOINT = "localhost:13133";
 
 /**
@@ -12,8 +13,8 @@ const DEFAULT_ENDPOINT = "localhost:13133";
 export function healthUrlOf(config: unknown, environment: Environment, configured: string): string {
   if (!isMap(config)) return configured;
   const extensions = mapOf(config["extensions"]);
-  const urls = enabledExtensions(config)
-    .filter((id) => HEALTH_EXTENSION.test(id))
+  const urls = listedIds(config, "extensions")
+    .filter((id) => rowOf("extensions", id).servesHealth)
     .flatMap((id) => urlOf(mapOf(extensions[id]), environment) ?? []);
   const { port } = new URL(configured);
   return (urls.find((url) => url.port === port) ?? urls[0])?.href ?? configured;

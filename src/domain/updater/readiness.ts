@@ -1,15 +1,11 @@
 /** Whether a container should receive telemetry, and how long it must wait before its collector may stop. */
-import { isMap } from "../agents/config-compare.ts";
-import { valueAt } from "../value-at.ts";
+import { listedIds } from "../collector/config.ts";
+import { rowOf } from "../collector/id.ts";
 import { hasOutlivedLastRun, type CollectorRuns } from "./collector-runs.ts";
 
 /** False for the idle configurations of the supervisor and the server, whose pipelines receive only from `nop`. */
-export function hasRealPipelines(config: unknown): boolean {
-  const pipelines = valueAt(config, ["service", "pipelines"]);
-  return Object.values(isMap(pipelines) ? pipelines : {})
-    .flatMap((pipeline) => valueAt(pipeline, ["receivers"]))
-    .some((id) => typeof id === "string" && !/^nop(?:\/|$)/.test(id));
-}
+export const hasRealPipelines = (config: unknown): boolean =>
+  listedIds(config, "receivers").some((id) => !rowOf("receivers", id).isIdle);
 
 const SHORT_RUN_MS = 30_000;
 /** The supervisor restarts a crashed collector after 5 s. */

@@ -1,9 +1,9 @@
 /** Compares and checks the groups of watched collectors. */
+import { pipelinesOf } from "../collector/config.ts";
 import type { WatchedReportGroup } from "../api-schemas/watched.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
 import { compareGroup, type Group } from "./compare-groups.ts";
 import { findRisks } from "./findings/find-risks.ts";
-import { pipelinesOf } from "./findings/running-config.ts";
 import { namesOf } from "./group-names.ts";
 import { dumpOf, isExact, rawOf } from "./reported-config.ts";
 import { varyingOf } from "./resolved-values.ts";
@@ -37,7 +37,9 @@ export function describeGroups(
       varying: varyingOf(spreads)
         .slice(0, MAX_ITEMS)
         .map((it) => ({ ...it, outliers: it.outliers && marked(it.outliers) })),
-      pipelines: pipelinesOf(config).slice(0, MAX_ITEMS),
+      pipelines: pipelinesOf(config)
+        .slice(0, MAX_ITEMS)
+        .map(({ id, receivers, processors, exporters }) => ({ name: id, receivers, processors, exporters })),
       ...compareGroup(group, files.length > 0 ? configured : []),
       findings: findRisks((rawOf(files) ?? config) as Plain, isExact(files)).slice(0, MAX_ITEMS),
       upgrade: findUpgradeEffects(config, group.version, upgradeTo).slice(0, MAX_ITEMS),

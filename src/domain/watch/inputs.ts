@@ -1,4 +1,5 @@
 /** Tells the collectors of one host apart by what they read: two that run side by side cannot listen on one address. */
+import { listedIds, writtenPipelines } from "../collector/config.ts";
 import { isMap } from "../agents/config-compare.ts";
 import { valueAt } from "../value-at.ts";
 import { canonicalJson } from "./reported-config.ts";
@@ -18,7 +19,7 @@ const OWN_ADDRESS = /^(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\]|<[\w.]+>)(?=
 /** Leaves out the extensions, which a new snippet changes. */
 const pipelineSettingsOf = (config: unknown): string =>
   canonicalJson([
-    valueAt(config, ["service", "pipelines"]),
+    writtenPipelines(config),
     ...["receivers", "processors", "connectors", "exporters"].map((kind) => valueAt(config, [kind]) ?? {}),
   ]);
 
@@ -29,10 +30,7 @@ export const isOwnPort = (input: string): boolean => /^:\d+$/.test(input);
  * else the whole of the pipelines: a second row after an edit is better than a row that hides a stopped collector.
  */
 export function inputsOf(config: unknown): string[] {
-  const pipelines = valueAt(config, ["service", "pipelines"]);
-  const ids = Object.values(isMap(pipelines) ? pipelines : {})
-    .flatMap((pipeline) => valueAt(pipeline, ["receivers"]))
-    .filter((id) => typeof id === "string");
+  const ids = listedIds(config, "receivers");
   const sources = ids.flatMap((id) => sourcesIn(valueAt(config, ["receivers", id])));
   const health = sourcesIn(valueAt(config, ["extensions", "health_check"]));
   const inputs = [sources, health].find((it) => it.length > 0);

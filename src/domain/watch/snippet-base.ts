@@ -2,6 +2,7 @@
  * Reads what a snippet must keep from the user's files. A second configuration file, Helm values and a merge patch all
  * replace lists, so the snippet repeats each list that it adds to. Errors are `ImportRefused`, and quote no value.
  */
+import { writtenPipelines } from "../collector/config.ts";
 import { isMap } from "../agents/config-compare.ts";
 import { longhand, mergeMaps, readCollectorPart } from "../import/collector-file.ts";
 import { ImportRefused } from "../import/refused.ts";
@@ -40,7 +41,7 @@ export function readSnippetBase(target: SnippetTarget, files: readonly Input[]):
 function readConfig(files: readonly Input[], label: string): SnippetBase {
   const config = files.map((file) => longhand(readCollectorPart(file) ?? {})).reduce(mergeMaps);
   const extensions = extensionsOf(config, label);
-  if (valueAt(config, ["service", "pipelines"]) === undefined)
+  if (writtenPipelines(config) === undefined)
     throw new ImportRefused(
       `${label} has no service.pipelines. Pass every file that the collector reads, or choose the snippet for Helm or the Operator.`,
     );

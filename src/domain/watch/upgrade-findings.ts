@@ -1,10 +1,11 @@
 /**
  * Predicts how a change to another upstream release affects a configuration, from component names and a few settings.
  */
-import { componentsOf, typeOf, type Component } from "../fleet/components.ts";
-import { renameOf } from "../fleet/renamed-components.ts";
+import { REMOVALS_KNOWN_UP_TO } from "../collector/catalog/catalog.ts";
+import { componentsOf, type Component } from "../collector/config.ts";
+import { parseId, renameOf } from "../collector/id.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
-import { findRemoved, REMOVALS_KNOWN_UP_TO } from "../lint/removed-components.ts";
+import { findRemoved } from "../lint/removed-components.ts";
 import type { WatchedReportGroup } from "../api-schemas/watched.ts";
 import { compareVersions, normalizeVersion } from "../updater/version.ts";
 import { valueAt } from "../value-at.ts";
@@ -39,7 +40,7 @@ const removal = (component: Component, to: string): Finding[] =>
   }));
 
 function rename(component: Component, to: string): Finding[] {
-  const type = typeOf(component);
+  const { type } = parseId(component.id);
   const renamed = renameOf(component.section, type);
   if (renamed === undefined) return [];
   const { name, oldName, since } = renamed;

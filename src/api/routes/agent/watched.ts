@@ -2,9 +2,9 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { stringify } from "yaml";
 import { z } from "zod";
+import { REMOVALS_KNOWN_UP_TO } from "../../../domain/collector/catalog/catalog.ts";
 import type { Keys } from "../../../domain/config/rotation.ts";
 import { failure } from "../../../domain/errors.ts";
-import { REMOVALS_KNOWN_UP_TO } from "../../../domain/lint/removed-components.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import * as schemas from "../../../domain/api-schemas/watched.ts";
 import { describeGroups } from "../../../domain/watch/build-report.ts";

@@ -1,4 +1,5 @@
 /** Adds up a host's samples, and cuts them into periods of similar length. */
+import { isLocalExporter } from "../components.ts";
 import type { FlowSample, Signal } from "../summary.ts";
 
 /** `fill` is the share of the queue in use at the end of the period; null if the exporter has no queue. */
@@ -115,8 +116,7 @@ export function periodsOf(samples: readonly FlowSample[], periodMs: number, most
   return periods.map((period) => period.toReversed()).toReversed();
 }
 
-/** These exporters deliver nowhere, so they count only where a signal has no other. */
-export const isLocalExporter = (id: string): boolean => /^(?:debug|logging|nop)(?:\/|$)/.test(id);
+export { isLocalExporter };
 
 export function deliveringExporters(ids: Iterable<string>): string[] {
   const all = [...ids];

@@ -3,10 +3,11 @@
  * advisory: the server may be configured to install custom builds under the same names, which the repository does not
  * show.
  */
+import type { Component } from "../../collector/config.ts";
+import { parseId, renameOf } from "../../collector/id.ts";
 import { resolveDistribution, type DistributionSettings } from "../../artifact/distribution.ts";
 import { CONTRACT_DEFAULTS } from "../../brand.ts";
-import { definitionOf, typeOf, type Component } from "../../fleet/components.ts";
-import { renameOf } from "../../fleet/renamed-components.ts";
+import { definitionOf } from "../../fleet/components.ts";
 import { compareVersions, normalizeVersion } from "../../updater/version.ts";
 import type { ComponentList, ComponentProblem } from "../component-list.ts";
 import type { Issue } from "../issue-codes.ts";
@@ -90,8 +91,9 @@ export function findNewerNames(
   blueprints: readonly Blueprint[],
 ): ComponentProblem[] {
   return components.flatMap((component): ComponentProblem[] => {
-    const rename = renameOf(component.section, typeOf(component));
-    if (rename?.name !== typeOf(component) || !isBefore(version, rename.since)) return [];
+    const { type } = parseId(component.id);
+    const rename = renameOf(component.section, type);
+    if (rename?.name !== type || !isBefore(version, rename.since)) return [];
     const origin = definitionOf(blueprints, component);
     return [
       {

@@ -1,7 +1,7 @@
 /** The lines at which a blueprint defines its components. Snapshots do not keep the files. */
-import { componentKey, componentsOf } from "../../fleet/components.ts";
+import { componentsOf } from "../../collector/config.ts";
+import { componentKey } from "../../fleet/components.ts";
 import { valueAt } from "../../value-at.ts";
-import type { Plain } from "./plain-json.ts";
 import type { Path, SourceDocument } from "./yaml-convert.ts";
 
 export function componentLinesOf({ data, keyAt }: SourceDocument): Record<string, number[]> {
@@ -15,7 +15,7 @@ export function componentLinesOf({ data, keyAt }: SourceDocument): Record<string
   ];
   const lines: Record<string, number[]> = {};
   for (const [path, config] of layers)
-    for (const it of componentsOf((config ?? {}) as Plain))
+    for (const it of componentsOf(config))
       (lines[componentKey(it)] ??= []).push(keyAt([...path, it.section, it.id]).line);
   return lines;
 }

@@ -1,4 +1,5 @@
 /** Recognizes YAML files of other tools, which get one issue instead of one for each field. */
+import { writtenPipelines } from "../../collector/config.ts";
 import { closest } from "../../config/closest.ts";
 import { decodeText } from "../../text/decode.ts";
 import type { Issue } from "../issue-codes.ts";
@@ -53,8 +54,8 @@ function recognize(name: string, text: string, data: Plain): string | undefined 
   if (named !== undefined) return named[1];
   if (HELM_ACTION.test(text)) return "a Helm template";
   if (!isPlainMap(data)) return undefined;
-  const { apiVersion, service, receivers, exporters } = data;
+  const { apiVersion, receivers, exporters } = data;
   if (typeof apiVersion === "string") return `a manifest of another system (${apiVersion.slice(0, 80)})`;
-  const hasPipelines = isPlainMap(service) && Object.hasOwn(service, "pipelines");
+  const hasPipelines = writtenPipelines(data) !== undefined;
   return hasPipelines || isPlainMap(receivers) || isPlainMap(exporters) ? COLLECTOR : undefined;
 }

@@ -1,6 +1,6 @@
 /** Recognizes Helm's inputs, which do not contain the configuration that a collector runs. */
+import { writtenPipelines } from "../../collector/config.ts";
 import { isMap } from "../../agents/config-compare.ts";
-import { valueAt } from "../../value-at.ts";
 import { ImportRefused } from "../refused.ts";
 
 export const HELM_ROUTE = "helm template RELEASE CHART --values VALUES | myrctl import -";
@@ -10,7 +10,7 @@ const VALUES_KEY =
 const CHART_ACTION = /^[^#\n]*\{\{-?(?:[^{}\n]{0,200}\.(?:Values|Release|Chart|Files)\.|\s*include ")/m;
 
 function isHelmValues(data: unknown): boolean {
-  if (!isMap(data) || valueAt(data, ["service", "pipelines"]) !== undefined) return false;
+  if (!isMap(data) || writtenPipelines(data) !== undefined) return false;
   return !Object.hasOwn(data, "receivers") && Object.keys(data).some((key) => VALUES_KEY.test(key));
 }
 

@@ -1,4 +1,5 @@
 /** Keeps an imported agent from reading its own log, which has another path in the new pods. */
+import { rowOf } from "../../collector/id.ts";
 import { isMap } from "../../agents/config-compare.ts";
 import { valueAt } from "../../value-at.ts";
 import type { Config, Path } from "../collector-file.ts";
@@ -22,7 +23,7 @@ export function listsThatExclude(config: Config, own: PodNames): Path[] {
   };
   const receivers = valueAt(config, ["receivers"]);
   return Object.keys(isMap(receivers) ? receivers : {})
-    .filter((id) => /^file_?log(?:\/|$)/.test(id))
+    .filter((id) => rowOf("receivers", id).readsLines)
     .map((id) => ["receivers", id, "exclude"])
     .filter((path) => listAt(config, ...path).some(isOwn) && !listAt(config, ...path).includes(OWN_LOGS));
 }

@@ -1,5 +1,6 @@
 /** Checks for settings that lose or repeat data during an outage, an overload or a restart. */
-import { isHostBound, typeOf } from "../../data-flow/components.ts";
+import { rowOf } from "../../collector/id.ts";
+import { isHostBound, isLimiter, readsLines } from "../../data-flow/components.ts";
 import { listText } from "../../plural.ts";
 import { valueAt } from "../../value-at.ts";
 import { hiddenReason } from "../unseen.ts";
@@ -10,16 +11,15 @@ const NAMED_PIPELINES = 5;
 
 const missingLimiter: Check = ({ pipelines, components, find }) => {
   // The extension of that name protects receivers instead of pipelines.
-  if (components.some(({ section, type }) => section === "extensions" && type === "memorylimiter")) return [];
+  if (components.some(({ section, id }) => section === "extensions" && isLimiter(id))) return [];
   const inputsOf = (ids: readonly string[]): string[] =>
-    ids.filter((id) => find("receivers", id) !== undefined && typeOf(id) !== "nop");
+    ids.filter((id) => find("receivers", id) !== undefined && !rowOf("receivers", id).isIdle);
   const unlimited = pipelines.filter(
     ({ receivers, processors }) =>
-      inputsOf(receivers).length > 0 &&
-      processors.every((id) => typeOf(id) !== "memorylimiter" && hiddenReason(id) === undefined),
+      inputsOf(receivers).length > 0 && processors.every((id) => !isLimiter(id) && hiddenReason(id) === undefined),
   );
   if (unlimited.length === 0) return [];
-  const names = unlimited.map(({ name }) => name).toSorted();
+  const names = unlimited.map(({ id }) => id).toSorted();
   const more = names.length > NAMED_PIPELINES ? [`${names.length - NAMED_PIPELINES} more`] : [];
   // Senders decide how much a listener gets. A scraper's load is steady.
   const isPushedTo = unlimited.some(({ receivers }) => inputsOf(receivers).some((id) => !isHostBound(id)));
@@ -34,15 +34,13 @@ const missingLimiter: Check = ({ pipelines, components, find }) => {
   ];
 };
 
-/** Exporters that retry and queue by default, and have no other mechanism. In others, off may be the default. */
-const RESILIENT = new Set(["otlp", "otlpgrpc", "otlphttp", "otelarrow", "splunkhec", "signalfx", "zipkin"]);
-
 const noResilience: Check = ({ components, isExact }) =>
-  components.flatMap(({ section, id, type, settings }) => {
+  components.flatMap(({ section, id, settings }) => {
     if (section !== "exporters") return [];
+    const { retries, queues } = rowOf(section, id);
     const found: Finding[] = [];
     const retry = valueAt(settings, ["retry_on_failure"]);
-    if ((RESILIENT.has(type) || type === "prometheusremotewrite") && valueAt(retry, ["enabled"]) === false)
+    if (retries && valueAt(retry, ["enabled"]) === false)
       found.push({
         code: "retry_off",
         risk: "high",
@@ -53,7 +51,7 @@ const noResilience: Check = ({ components, isExact }) =>
     const queue = valueAt(settings, ["sending_queue"]);
     // Null means off in a dump with defaults, and on in a file. The oldest collectors report their file.
     const isDumpedOff = queue === null && !isExact && valueAt(retry, ["multiplier"]) !== undefined;
-    if (RESILIENT.has(type) && (isDumpedOff || valueAt(queue, ["enabled"]) === false))
+    if (queues && (isDumpedOff || valueAt(queue, ["enabled"]) === false))
       found.push({
         code: "queue_off",
         risk: "medium",
@@ -66,7 +64,7 @@ const noResilience: Check = ({ components, isExact }) =>
 
 const rereadFiles: Check = (config) =>
   config.components
-    .filter(({ type, settings }) => type === "filelog" && valueAt(settings, ["start_at"]) === "beginning")
+    .filter(({ id, settings }) => readsLines(id) && valueAt(settings, ["start_at"]) === "beginning")
     .filter(({ settings }) => isUnset(config, settings, "storage") && !valueAt(settings, ["delete_after_read"]))
     .map(({ id }) => ({
       code: "file_offsets_not_stored",

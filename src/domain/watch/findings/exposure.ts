@@ -1,10 +1,12 @@
 /** Checks for settings that expose telemetry, credentials or the collector itself. */
+import { textsAt } from "../../collector/config.ts";
+import { rowOf } from "../../collector/id.ts";
 import { isMap, namedValues } from "../../agents/config-compare.ts";
 import { certaintyOfHeader } from "../../secrets/names.ts";
 import { valueAt } from "../../value-at.ts";
 import { hiddenReason } from "../unseen.ts";
 import type { Check, Finding } from "./finding.ts";
-import { mapsIn, textsAt } from "./running-config.ts";
+import { mapsIn } from "./running-config.ts";
 
 const LOOPBACK = /^(?:\w+:\/\/+)?(?:[^/@]*@)?(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)|^unix/i;
 /** The part of an address that names the host. */
@@ -18,10 +20,10 @@ const isOnNetwork = (address: unknown): address is string =>
   hiddenReason(HOST.exec(address)?.[1]) === undefined;
 
 const detailedDebug: Check = ({ components }) =>
-  components.flatMap(({ section, id, type, settings }): Finding[] => {
+  components.flatMap(({ section, id, settings }): Finding[] => {
     const verbosity = valueAt(settings, ["verbosity"]);
     const isDetailed = typeof verbosity === "string" && verbosity.toLowerCase() === "detailed";
-    if (section !== "exporters" || !["debug", "logging"].includes(type) || !isDetailed) return [];
+    if (section !== "exporters" || rowOf(section, id).sendsTo !== "log" || !isDetailed) return [];
     return [
       {
         code: "debug_exporter_detailed",
@@ -67,7 +69,7 @@ function sendsCredentials(settings: unknown): boolean {
   const authenticator = valueAt(settings, ["auth", "authenticator"]);
   return (
     Object.keys(isMap(named) ? named : {}).some((name) => certaintyOfHeader(name) === "certain") ||
-    (typeof authenticator === "string" && /^(?:basic|bearer|oauth2)/.test(authenticator))
+    (typeof authenticator === "string" && rowOf("extensions", authenticator).sendsCredentials === true)
   );
 }
 
@@ -84,15 +86,9 @@ const plaintextCredentials: Check = ({ components }) =>
       advice: "Use an https endpoint, and remove tls.insecure. Keep it if a service mesh encrypts the connection.",
     }));
 
-const EXPOSES = new Map([
-  ["pprof", "profiles of the collector's memory and CPU"],
-  ["zpages", "the collector's pipelines and internal traces"],
-  ["remotetap", "a live copy of the telemetry"],
-]);
-
 const openDebugEndpoint: Check = ({ components }) =>
-  components.flatMap(({ section, id, type, settings }): Finding[] => {
-    const what = EXPOSES.get(type);
+  components.flatMap(({ section, id, settings }): Finding[] => {
+    const what = rowOf(section, id).exposes;
     const maps = what === undefined ? [] : mapsIn(settings, [section, id]);
     const listener = maps.find(({ map }) => isOnNetwork(map["endpoint"]));
     const isProtected = maps.some(({ map }) => Boolean(map["auth"]) || Boolean(map["client_ca_file"]));

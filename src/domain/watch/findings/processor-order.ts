@@ -1,30 +1,33 @@
 /** Checks for processors that run in an order that defeats one of them. */
-import { typeOf } from "../../data-flow/components.ts";
+import { listAt, textsAt, type Pipeline } from "../../collector/config.ts";
+import { rowOf, typeOf } from "../../collector/id.ts";
+import { buffers, keptHeaders, losesContext } from "../../collector/steps.ts";
 import { valueAt } from "../../value-at.ts";
 import { hiddenReason } from "../unseen.ts";
 import type { Check, Finding } from "./finding.ts";
-import { isUnset, listAt, textsAt, type Pipeline, type RunningConfig } from "./running-config.ts";
+import { isUnset, type RunningConfig } from "./running-config.ts";
 
-const pathOf = ({ name }: Pipeline): string => `service.pipelines.${name}.processors`;
+const pathOf = ({ id }: Pipeline): string => `service.pipelines.${id}.processors`;
+const batches = (id: string): boolean => rowOf("processors", id).batchesBy !== undefined;
 
-/** The first processor of the types `early`, and the processors that run after it. */
-function after({ processors }: Pipeline, early: readonly string[]): { first: string; later: string[] } {
-  const at = processors.findIndex((id) => early.includes(typeOf(id)));
+/** The first processor for which `isEarly` holds, and the processors that run after it. */
+function after({ processors }: Pipeline, isEarly: (id: string) => boolean): { first: string; later: string[] } {
+  const at = processors.findIndex(isEarly);
   return { first: processors[at] ?? "", later: at < 0 ? [] : processors.slice(at + 1) };
 }
 
 const batchBeforeSampling: Check = ({ pipelines }) =>
   pipelines.flatMap((pipeline): Finding[] => {
-    const { first, later } = after(pipeline, ["batch"]);
-    const sampler = later.find((id) => ["tailsampling", "probabilisticsampler"].includes(typeOf(id)));
-    if (sampler === undefined || typeOf(later.at(-1) ?? "") === "batch") return [];
+    const { first, later } = after(pipeline, batches);
+    const sampler = later.find((id) => rowOf("processors", id).selects === "bySampling");
+    if (sampler === undefined || batches(later.at(-1) ?? "")) return [];
     return [
       {
         code: "batch_before_sampling",
         risk: "low",
         path: pathOf(pipeline),
         message: `${first} runs before ${sampler}, which drops data and leaves small batches`,
-        advice: "Move batch behind the sampler.",
+        advice: `Move ${first} behind the sampler.`,
       },
     ];
   });
@@ -41,7 +44,7 @@ function needsConnection(config: RunningConfig, id: string): boolean {
 
 const podsAfterBatching: Check = (config) =>
   config.pipelines.flatMap((pipeline): Finding[] => {
-    const { first, later } = after(pipeline, ["batch", "tailsampling", "groupbytrace"]);
+    const { first, later } = after(pipeline, (id) => buffers(id, config.find("processors", id)?.settings));
     const id = later.find((it) => typeOf(it) === "k8sattributes" && needsConnection(config, it));
     if (id === undefined) return [];
     return [
@@ -64,14 +67,14 @@ function forwardedKeys({ find }: RunningConfig, exporter: string): string[] {
 
 function dropsKey(config: RunningConfig, batch: string, key: string): boolean {
   const settings = config.find("processors", batch)?.settings;
-  const kept = textsAt(settings, "metadata_keys");
-  if (kept.length === 0) return isUnset(config, settings, "metadata_keys");
-  return kept.every((it) => it.toLowerCase() !== key.toLowerCase() && hiddenReason(it) === undefined);
+  const kept = keptHeaders(batch, settings);
+  if (!losesContext(batch, settings, key) || kept.some((it) => hiddenReason(it) !== undefined)) return false;
+  return kept.length > 0 || isUnset(config, settings, rowOf("processors", batch).batchesBy ?? "");
 }
 
 const batchDropsMetadata: Check = (config) =>
   config.pipelines.flatMap((pipeline): Finding[] => {
-    const batch = pipeline.processors.findLast((id) => typeOf(id) === "batch");
+    const batch = pipeline.processors.findLast(batches);
     if (batch === undefined) return [];
     const key = pipeline.exporters.flatMap((id) => forwardedKeys(config, id)).find((it) => dropsKey(config, batch, it));
     if (key === undefined) return [];
@@ -81,7 +84,7 @@ const batchDropsMetadata: Check = (config) =>
         risk: "high",
         path: pathOf(pipeline),
         message: `${batch} discards the request metadata ${key}, which headers_setter needs for a header`,
-        advice: `Add ${key} to metadata_keys of ${batch}.`,
+        advice: `Add ${key} to ${rowOf("processors", batch).batchesBy} of ${batch}.`,
       },
     ];
   });

@@ -1,0 +1,79 @@
+/** What the catalog can say of a component type. A setting is named by its path, with dots. */
+
+/** By the type's current name. A row lists only what differs from `UNKNOWN`. */
+export type Rows<Row> = Readonly<Record<string, Partial<Row>>>;
+
+/** Without a setting, it listens on `port` of localhost, if any. `hasBoth`: senders choose between TCP and UDP. */
+export type Socket = { transport: "tcp" | "udp"; port: number | undefined; hasBoth?: true };
+export const tcp = (port?: number): Socket => ({ transport: "tcp", port });
+export const udp = (port?: number): Socket => ({ transport: "udp", port });
+
+export type Common = {
+  /** The first release with this name. The old one keeps working, but `otelcol components` does not list it. */
+  renamed?: string;
+  /** By default, the name without underscores. */
+  oldName?: string;
+  /** The first release of otelcol-contrib that is known to lack it. Before 0.116.0, an earlier one may lack it too. */
+  removed?: [since: string, advice?: string];
+  /** By the setting that has the address. Any other `endpoint` may be a remote server. */
+  listens: Readonly<Record<string, Socket>>;
+  /** What its endpoint reveals to anyone who can connect. */
+  exposes?: string;
+};
+
+export type Receiver = Common & {
+  /** It reads its own host or polls configured targets, so its traffic cannot move to another host. */
+  isHostBound: boolean;
+  /** The default interval. Scrapes that are less than a minute apart look like steady traffic, and count as 0. */
+  scrapeMinutes: number;
+  /** The data that a forecast assumes if it has no sample. */
+  sample: "application" | "hostLogs" | "hostScrapers" | "targets" | "pods" | "cluster";
+  readsLines?: true;
+  makesDeltas?: true;
+  /** It never receives anything. */
+  isIdle?: true;
+};
+
+/** A processor or a connector. */
+export type Step = Common & {
+  /**
+   * It `runs` in tests and forecasts only if it contacts nothing and flushes at shutdown. It `runsApart` if only a timer
+   * flushes it. It is `bypassed` if it changes no record, and `stubbed` if it only adds what it learns from its
+   * surroundings. The other values are reasons to refuse it.
+   */
+  test: "runs" | "runsApart" | "bypassed" | "stubbed" | "needsHost" | "emitsLate" | "unknown";
+  /** How long it holds data, unless `enabledBy` is false. Held data loses its request's headers and sender. */
+  buffer?: { ms: number; setBy?: string; enabledBy?: string };
+  /** It does nothing but batch, and keeps the request headers that this setting lists. */
+  batchesBy?: string;
+  /** It chooses which items pass. */
+  selects?: "byRule" | "bySampling";
+  /** The pipelines to which a connector passes items as they are. Other connectors make new data. */
+  passes?: "toAll" | "toSome";
+  /** It refuses items instead of dropping them, and the receivers count that. */
+  isLimiter?: true;
+  /** It drops the first point of each series after a start. */
+  warmsUp?: true;
+  deltas?: "makes" | "removes";
+  /** When it starts a silent series again. */
+  forgetsAfter?: [setting: string, otherwise: string];
+  /** No variable's value makes it drop data, so a forecast may invent one. */
+  takesPlaceholders?: true;
+  traps?: readonly TrapName[];
+};
+export type TrapName = "severityFloor" | "failingParser" | "samplerWithoutId" | "serviceNameRemoved";
+
+export type Exporter = Common & {
+  /** `grpc`, `url` and `dsn`: only to the addresses of that form in its settings. `anywhere`: it may derive one. */
+  sendsTo: "anywhere" | "grpc" | "url" | "dsn" | "log" | "nothing";
+  /** The cases in which its counters do not prove a delivery. */
+  blind: readonly Blindness[];
+  /** `retry_on_failure` and `sending_queue` are on by default, and it has no other such mechanism. */
+  retries?: true;
+  queues?: true;
+  /** It logs the items that a backend rejects in a partial success. */
+  logsRejections?: true;
+};
+export type Blindness = "dropsDeltas" | "isScraped" | "sendsLater" | "overUdp" | "innerQueue" | "writeAheadLog";
+
+export type Extension = Common & { servesHealth?: true; sendsCredentials?: true };
