@@ -1,6 +1,6 @@
 /**
- * Runs the checks of package.json: types, lint, format, dependency rules, dead code, generated code and unit tests. A
- * failure does not stop the later checks. Prints each check's duration, and the output of those that fail.
+ * Runs the checks of package.json: types, lint, format, dependency rules, owners, dead code, generated code and unit
+ * tests. A failure does not stop the later checks. Prints each check's duration, and the output of those that fail.
  */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -16,6 +16,7 @@ const STEPS: readonly { name: string; command: string | undefined }[] = [
   { name: "lint", command: scripts["lint"] },
   { name: "format", command: scripts["format:check"] },
   { name: "arrows", command: scripts["arrows"] },
+  { name: "owners", command: "node scripts/check-owners.ts" },
   { name: "dead code", command: scripts["dead"] },
   { name: "generated protocol", command: "node scripts/generate-protocol.ts --check" },
   // `--no-units` is for callers that run the full test suite next.
