@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import pg from "pg";
 import type { StopStep } from "./child.ts";
 import { ignoreMissing, renameDurably } from "./files.ts";
-import { movedHome, type PostgresHome } from "./postgres-files.ts";
+import { movedHome, originalOf, type PostgresHome } from "./postgres-files.ts";
 import type { PostgresProgram } from "./postgres-program.ts";
 import { endProcess, findProcesses } from "./processes.ts";
 
@@ -97,9 +97,10 @@ export async function setPassword(home: PostgresHome, { bin }: PostgresProgram, 
   await running;
 }
 
-/** Deletes the database of `dataDir`, also if it is outside that folder. */
+/** Deletes the database of `dataDir`, also if it is outside that folder, unless another folder uses it. */
 export async function deleteCluster(dataDir: string): Promise<void> {
   const home = (await movedHome(dataDir)) ?? join(dataDir, "postgres");
+  if ((await originalOf(home, dataDir)) !== undefined) return;
   await endOrphan(join(home, "data"), () => undefined);
   // The initdb of a killed run may still be writing.
   await rm(home, { recursive: true, force: true, maxRetries: 10 });

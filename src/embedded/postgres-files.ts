@@ -23,6 +23,7 @@ export type PostgresHome = {
 
 const MOVED_ROOT = "/var/lib/myriarch";
 const POINTER = "postgres-moved-to";
+const USED_BY = "data-folder";
 
 /** Finds or creates PostgreSQL's home folder for `dataDir`. Under root, also picks an account that can access it. */
 export async function preparePostgresHome(dataDir: string, log: (line: string) => void): Promise<PostgresHome> {
@@ -109,17 +110,22 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
   return await claim(there, dataDir);
 }
 
-/** A copy of a data folder names the same cluster, and must not change it. A folder that was moved keeps it. */
+/** The data folder that uses `home`, if `dataDir` is only a copy of it. A folder that was moved keeps its cluster. */
+export async function originalOf(home: string, dataDir: string): Promise<string | undefined> {
+  const user = await realpath((await readKept(join(home, USED_BY)))?.trim() || dataDir).catch(() => undefined);
+  if (user === undefined || user === (await realpath(dataDir))) return undefined;
+  return (await readKept(join(user, POINTER)))?.trim() === home ? user : undefined;
+}
+
+/** A copy of a data folder names the same cluster, and must not change it. */
 async function claim(home: string, dataDir: string): Promise<string> {
-  const note = join(home, "data-folder");
-  const user = await realpath((await readKept(note))?.trim() || dataDir).catch(() => undefined);
-  const own = await realpath(dataDir);
-  if (user !== undefined && user !== own && (await readKept(join(user, POINTER)))?.trim() === home)
+  const user = await originalOf(home, dataDir);
+  if (user !== undefined)
     throw new Error(
       `${dataDir} is a copy of ${user}, and both name the database in ${home}. To move the installation, rename the original folder. To copy it, use myriarchd backup and restore`,
     );
   await makeFolder(home, 0o755);
-  await writeFileWhole(note, `${own}\n`);
+  await writeFileWhole(join(home, USED_BY), `${await realpath(dataDir)}\n`);
   return home;
 }
 

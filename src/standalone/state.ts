@@ -40,7 +40,8 @@ export const refused = (issues: string): Error => failure("config_invalid", { is
 export async function checkFolder({ folder, state, restoring }: Layout): Promise<void> {
   if (existsSync(restoring))
     throw refused(
-      `--data: the restore into ${folder} has not finished. If it was interrupted, run it again, which first empties that folder`,
+      `--data: the restore into ${folder} has not finished. If it was interrupted, run it again. ` +
+        `If you have put a complete installation there since, delete ${restoring}`,
     );
   if (!existsSync(folder) || existsSync(state)) return;
   const entries = await readdir(folder, { withFileTypes: true });

@@ -1,7 +1,7 @@
 /** Backup and restore of a data folder with a real PostgreSQL. test/e2e/standalone-upkeep.test.ts adds a running server. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -20,7 +20,7 @@ import { restore } from "../../../src/standalone/backup/restore.ts";
 import { readSettings } from "../../../src/standalone/configure.ts";
 import { openInstallation } from "../../../src/standalone/credentials.ts";
 import { withDatabase } from "../../../src/standalone/database.ts";
-import { checkFolder, readState, saveState } from "../../../src/standalone/state.ts";
+import { checkCluster, checkFolder, readState, saveState } from "../../../src/standalone/state.ts";
 import { noteStaged } from "../../../src/store/artifact/staging.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { readRestoreHolds } from "../../../src/store/restore.ts";
@@ -97,6 +97,8 @@ test("a plain copy of the data folder neither shares the database nor gets an em
   await cp(at("myriarch-data"), at("copy"), { recursive: true, filter: (path) => !path.endsWith("/postgres") });
   const cause = at(process.getuid?.() === 0 ? "myriarch-data" : "copy/postgres");
   await expect(backUp(at("copy"), at("copy.tar.gz"), log)).rejects.toThrow(cause);
+  await deleteCluster(at("copy"));
+  await checkCluster(layoutOf(at("myriarch-data")));
   await rm(at("copy/postgres-moved-to"), { force: true });
   await expect(backUp(at("copy"), at("copy.tar.gz"), log)).rejects.toThrow(at("copy/postgres"));
   expect(existsSync(at("copy/postgres"))).toBe(false);
@@ -109,6 +111,24 @@ test("neither command writes over a file", async () => {
     await expect(backUp(at("myriarch-data"), at(file), log)).rejects.toThrow(at(file));
   expect([readFileSync(at("backup.tar.gz")), readdirSync(at("myriarch-data"))]).toEqual([backup, files]);
   expect(statSync(at("backup.tar.gz")).mode & 0o777).toBe(0o600);
+});
+
+test.each(["notes.txt", "secrets/key", "postgres/data/PG_VERSION", "postgres-moved-to"])(
+  "a repeated restore refuses a folder that has got %s since, and deletes nothing",
+  async (name) => {
+    onTestFinished(() => rm(at("used"), { recursive: true }));
+    await mkdir(at("used/restore-incomplete"), { recursive: true });
+    const files = [at(`used/${name}`), at("cluster/data/PG_VERSION")];
+    for (const file of files) await writeFileWhole(file, `${at("cluster")}\n`);
+    await expect(restore(at("used"), at("backup.tar.gz"), log)).rejects.toThrow(name.split("/")[0]);
+    expect(files.filter((file) => !existsSync(file))).toEqual([]);
+  },
+);
+
+test("a restore neither replaces nor deletes a file that appears while it runs", async () => {
+  const addFile = (): void => writeFileSync(at("busy/settings.yaml"), "mine");
+  await expect(restore(at("busy"), at("myriarch-backup.tar"), addFile)).rejects.toThrow("settings.yaml");
+  expect(readdirSync(at("busy"))).toEqual(["logs", "settings.yaml"]);
 });
 
 const edited = (bytes: Buffer, from: string, to: string) =>
@@ -156,9 +176,9 @@ test("a killed restore does not start, and the next one completes it in a newer 
   const bin = await ensureCondaPackage("postgresql", String(DEFAULT_MAJOR), { log, env: process.env });
   vi.stubEnv("MYRIARCH_POSTGRES_BIN", bin);
   onTestFinished(() => void vi.unstubAllEnvs());
-  for (const sign of ["restore-incomplete", "postgres-password", "logs/postgres.log"]) {
+  for (const sign of ["", "draft/postgres-password", "draft/logs/postgres.log"]) {
     // The program kills itself, so that it cannot finish while this process is delayed.
-    const watch = `setInterval(() => process.getBuiltinModule("fs").existsSync("killed/${sign}") && process.kill(process.pid, 9)).unref()`;
+    const watch = `setInterval(() => process.getBuiltinModule("fs").existsSync("killed/restore-incomplete/${sign}") && process.kill(process.pid, 9)).unref()`;
     const args = [
       `--import=data:text/javascript,${watch}`,
       programPath("myriarchd"),
