@@ -9,6 +9,7 @@ const activity = (attempt: number, runningMs: number | null): PendingActivity =>
   attempt,
   runningMs,
   error: "boom",
+  wasInterrupted: false,
 });
 const failed = (type: string, ...ids: string[]): FailedRun[] => ids.map((workflowId) => ({ workflowId, type }));
 

@@ -14,6 +14,8 @@ export type PendingActivity = {
   /** How long the current attempt has run. Null while the activity waits for its next retry. */
   runningMs: number | null;
   error: string;
+  /** The last attempt ended only because its worker shut down. */
+  wasInterrupted: boolean;
 };
 export type RunningWorkflow = { workflowId: string; type: string; taskAttempt: number; activities: PendingActivity[] };
 export type FailedRun = { workflowId: string; type: string };
@@ -48,7 +50,8 @@ function failingNow({ workflowId, type, taskAttempt, activities }: RunningWorkfl
   if (taskAttempt > TASK_FAILURES) return [{ workflowId, type, what: "task", failures: taskAttempt - 1, error: "" }];
   if (CALLS_OUTSIDE.has(type)) return [];
   const stuck = activities.find(
-    ({ attempt, runningMs }) => attempt > ACTIVITY_FAILURES && (runningMs ?? 0) < RECOVERED_MS,
+    ({ attempt, runningMs, wasInterrupted }) =>
+      !wasInterrupted && attempt > ACTIVITY_FAILURES && (runningMs ?? 0) < RECOVERED_MS,
   );
   if (stuck === undefined) return [];
   return [{ workflowId, type, what: "activity", failures: stuck.attempt - 1, error: `${stuck.type}: ${stuck.error}` }];

@@ -35,3 +35,16 @@ test.each([
   for (const seconds of [0, 15, 30, 45, 60]) await readFailingWorkflows(client, new Date(seconds * 1000));
   expect(lists).toBe(times);
 });
+
+test.each([
+  [{ applicationFailureInfo: { type: "WorkerShutdown" } }, 0],
+  [{ applicationFailureInfo: { type: "Error" } }, 1],
+  [{ timeoutFailureInfo: {} }, 1],
+])("an activity in its fifth attempt after %j makes %i workflows failing", async (lastFailure, count) => {
+  const list = ({ query }: { query: string }) =>
+    query.includes("Running") ? [{ workflowId: "w", runId: "w", type: "artifactReplication" }] : [];
+  const raw = { pendingActivities: [{ attempt: 5, state: 1, lastFailure }] };
+  const getHandle = () => ({ describe: async () => ({ status: { name: "RUNNING" }, raw }) });
+  const client = { workflow: { list, getHandle } } as unknown as Client;
+  expect(await readFailingWorkflows(client, new Date())).toHaveLength(count);
+});

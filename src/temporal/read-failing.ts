@@ -16,6 +16,8 @@ const MAX_EXPLAINED = 20;
 const MAX_ERROR_LENGTH = 300;
 /** `temporal.api.enums.v1.PENDING_ACTIVITY_STATE_SCHEDULED` */
 const SCHEDULED = 1;
+/** The type of the failure that the SDK reports for an activity that its shutdown has cancelled. */
+const WORKER_SHUTDOWN = "WorkerShutdown";
 
 /**
  * Sleeping workflows are checked in rotation. Describing hundreds of waiting rollouts in every check would be most of
@@ -84,6 +86,7 @@ async function describe(client: Client, it: WorkflowExecutionInfo, now: Date): P
       runningMs:
         Number(activity.state) === SCHEDULED ? null : now.getTime() - (optionalTsToMs(activity.lastStartedTime) ?? 0),
       error: activity.lastFailure?.message ?? "",
+      wasInterrupted: activity.lastFailure?.applicationFailureInfo?.type === WORKER_SHUTDOWN,
     }));
     return [{ workflowId, type, taskAttempt: raw.pendingWorkflowTask?.attempt ?? 0, activities }];
   } catch (error) {

@@ -136,9 +136,13 @@ describe("replication over real depots", () => {
     onTestFinished(() => depots.close());
     const listener = { next: () => delay(10) } as unknown as typeof world.listener;
     const input = { ...(await readGeneration(pool)), atMostMs: 0, idleMs: Infinity };
-    const watch = () =>
-      new MockActivityEnvironment().run(createReplicationWatcher({ pool, listener, depots, minCopies: 1 }), input);
+    const watch = (attempt = 1) =>
+      new MockActivityEnvironment({ attempt }).run(
+        createReplicationWatcher({ pool, listener, depots, minCopies: 1 }),
+        input,
+      );
     const answeredMs = async () => Number((await listDepots(pool))[0]?.answeredAt);
+    expect(await watch(2), "a retry ends at its first check").toBe("quantum");
     const watching = watch();
     for (let checks = 0; checks < 2; checks += 1) {
       const before = await answeredMs();

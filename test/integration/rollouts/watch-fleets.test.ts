@@ -48,6 +48,9 @@ test.each<[string, () => unknown]>([
      delete from plan_marks`,
   );
   const input = { fingerprint, quantumMs: 0, idleMs: Infinity };
+  // A retry does not rest, so that the next wait counts its attempts from one.
+  const retried = new MockActivityEnvironment({ attempt: 2 }).run(createFleetWatcher(deps, planner), input);
+  expect([await retried, world.asked]).toMatchObject([{ reason: "quantum" }, 0]);
   const watching = new MockActivityEnvironment().run(createFleetWatcher(deps, planner), input);
   await eventually("several checks", () => world.asked > 4);
   await change();
