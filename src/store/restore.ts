@@ -255,9 +255,10 @@ async function whyUnfinished(tx: Db, hasGit: boolean): Promise<string | undefine
   const rollbacks = await tx.query<Name>(
     "select fleet, n from rollouts where finished_at is null and ending = 'rollback' order by fleet, n",
   );
+  const resumes = rollbacks.rows.map((it) => `myrctl resume ${nameOf(it)}`);
   const advice =
     rollbacks.rowCount === 0
       ? "abort the older rollout that blocks it"
-      : `let the rollback of ${rollbacks.rows.map(nameOf).join(", ")} finish first: if it is paused, run myrctl resume FLEET/N`;
+      : `let the rollback of ${rollbacks.rows.map(nameOf).join(", ")} finish first: if it is paused, run ${resumes.join(" and ")}`;
   return `the newest change of ${names} is not planned yet; wait a moment, or ${advice}`;
 }
