@@ -11,7 +11,7 @@ import { missingRole, type Place } from "../../domain/access/missing-role.ts";
 import { fleetsWith, rightsFrom, type Rights } from "../../domain/access/rights.ts";
 import type { Role } from "../../domain/access/roles.ts";
 import { dnsName, uid } from "../../domain/api-schemas/common.ts";
-import { readAgentFleet, readCredentialFleets } from "../../store/auth/fleet-limit.ts";
+import { readAgentFleet, readCredentialFleets, readLaterNames } from "../../store/auth/fleet-limit.ts";
 import type { Db } from "../../store/database.ts";
 import { rollbackBody, rollbackQuery } from "../../domain/api-schemas/rollback.ts";
 import { rolloutParams } from "../../domain/api-schemas/rollout.ts";
@@ -109,7 +109,7 @@ async function fleetsOfRequest(request: FastifyRequest, db: Db): Promise<(string
   const scope = scopeOfRequest(request);
   switch (scope) {
     case "path":
-      return [fleetName(params["fleet"] ?? params["name"])];
+      return [(await renamedFleetOf(request, db)) ?? fleetName(params["fleet"] ?? params["name"])];
     case "body":
       return [fleetName((request.body as { fleet?: unknown } | null | undefined)?.fleet)];
     case "agent":
@@ -124,6 +124,13 @@ async function fleetsOfRequest(request: FastifyRequest, db: Db): Promise<(string
     default:
       return scope satisfies never;
   }
+}
+
+/** A renamed fleet's rollback runs under its former name. A role on the new fleet with that name must not control it. */
+async function renamedFleetOf(request: FastifyRequest, db: Db): Promise<string | undefined> {
+  const rollout = isSafe(request.method) ? undefined : rolloutParams.safeParse(request.params).data;
+  const names = rollout === undefined ? [] : await readLaterNames(db, rollout);
+  return names.find((name) => isWithin(permittedFleets(request), name)) ?? names[0];
 }
 
 function fleetName(value: unknown): string | null {

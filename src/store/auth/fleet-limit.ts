@@ -1,5 +1,6 @@
 /** Limits queries to some fleets, and finds the fleet of the objects that requests name. */
 import type { Db } from "../database.ts";
+import { belongsTo, type RolloutName } from "../rollout/rollout-name.ts";
 import { certificateLimit } from "./certificate-limits.ts";
 
 /** SQL for `isWithin`. `limit` is a parameter or column with a `FleetLimit`. */
@@ -40,4 +41,14 @@ export async function readCredentialFleets(db: Db, id: string): Promise<(string 
     [id],
   );
   return rows.length === 0 ? [null] : rows.map(({ fleet }) => fleet);
+}
+
+/** The later names of a rollout's fleet, if a new fleet has taken the name under which the rollout is stored. */
+export async function readLaterNames(db: Db, { fleet, n }: RolloutName): Promise<string[]> {
+  const { rows } = await db.query<{ name: string }>(
+    `select f.name from rollouts r join fleets f on ${belongsTo("r", "f")}
+      where r.fleet = $1 and r.n = $2 and r.next_fleet_n is not null order by 1`,
+    [fleet, n],
+  );
+  return rows.map(({ name }) => name);
 }

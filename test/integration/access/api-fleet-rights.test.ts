@@ -437,3 +437,16 @@ it("shows a pause after a restore without naming the other fleet's host that cau
   expect(answers).not.toContain("zebra-7");
   expect((await send("GET /system", oncall)).body).toContain("zebra-7");
 });
+
+it("a role on a reused name does not control the rollouts of the renamed fleet that had it", async () => {
+  await api.database.pool.query(
+    `insert into rollouts (fleet, n, kind, wanted_key, commit, policy, next_fleet_n)
+       values ('demo', 70, 'change', 'key', 'commit', '{}', 71), ('theirs', 1, 'change', 'key', 'commit', '{}', 2);
+     insert into fleets (name, former_names) values ('legacy', '{"demo": 70}'), ('demo', '{"theirs": 1}')
+       on conflict (name) do update set former_names = excluded.former_names`,
+  );
+  // The body is invalid, so a permitted request gets 400.
+  const ask = (path: string) => statusOf(`POST /rollouts/${path}`, team.headers, { reason: [] });
+  for (const control of ["pause", "resume", "abort"])
+    expect([await ask(`demo/70/${control}`), await ask(`theirs/1/${control}`)]).toEqual([403, 400]);
+});
