@@ -8,6 +8,7 @@ import { Client, Connection } from "@temporalio/client";
 import { editYaml } from "../src/demo/stage/repository.ts";
 import { openStage, startHosts } from "../src/demo/stage/stage.ts";
 import { createTourApi } from "../src/demo/tour/api.ts";
+import { RESERVE_BYTES } from "../src/domain/disk-space.ts";
 import { MAX_LOG_BYTES } from "../src/embedded/child.ts";
 import { openPool } from "../src/store/database.ts";
 import { sumDailyRounds } from "./idle-rounds.ts";
@@ -67,7 +68,7 @@ async function project(): Promise<void> {
     "PostgreSQL's tables": Number(rows[0]?.bytes) + BLOAT * (DAYS * tables + FLOW_BYTES),
     "Temporal's files":
       (await bytesIn(join(dataDir, "temporal"))) + RETAINED_DAYS * file + (RETAINED_DAYS + LONGEST_RUN_DAYS) * idle,
-    "WAL and logs, at their limits": WAL_BYTES + LOG_BYTES,
+    "WAL, logs and the reserve, at their limits": WAL_BYTES + LOG_BYTES + RESERVE_BYTES,
   };
   print("100 hosts: a rollout in PostgreSQL", tables);
   print("100 hosts: a rollout in Temporal", file);

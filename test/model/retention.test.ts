@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { explainWhole } from "../../src/api/views/explain-host.ts";
 import { readAgent } from "../../src/store/agent/agent-list.ts";
+import { createLoginLink } from "../../src/store/auth/sessions.ts";
 import { pruneHistory } from "../../src/store/history/prune-history.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import type { Host } from "./support/hosts.ts";
@@ -159,4 +160,21 @@ test("executor jobs are pruned after their offers, and first-install offers once
   expect(await column("select kind as it from offers where n is null and host in (select uid from agents)")).toEqual([
     "package",
   ]);
+});
+
+test("the answers to controls are deleted with their rollout", async () => {
+  for (const batch of [101, 102, 103]) {
+    await world.commit({ batch, policy: APPROVED });
+    await world.control("approve");
+  }
+  const answered = () => column("select distinct split_part(key, '/', 2)::int as it from idempotency order by 1");
+  expect(await answered()).toEqual([1, 2, 3]);
+  await prune();
+  expect(await answered()).toEqual([2, 3]);
+});
+
+test("a new sign-in link deletes the expired ones", async () => {
+  for (const [principal, ms] of Object.entries({ expired: 0, first: DAY_MS, second: DAY_MS + 1 }))
+    await createLoginLink(database.pool, { principal, role: "admin", now: new Date(ms) });
+  expect(await column("select principal as it from login_links order by 1")).toEqual(["first", "second"]);
 });

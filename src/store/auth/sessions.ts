@@ -38,6 +38,7 @@ type Browser = Pick<NewSession, "address" | "agent" | "replaces">;
 /** Makes a link secret that opens one session within 15 minutes. */
 export async function createLoginLink(db: Db, it: { principal: string; role: Role; now: Date }): Promise<string> {
   const secret = newSecret("myr_link_");
+  await db.query("delete from login_links where expires_at < $1", [it.now]);
   await db.query("insert into login_links (hash, principal, role, expires_at) values ($1, $2, $3, $4)", [
     hashSecret(secret),
     it.principal,

@@ -104,5 +104,10 @@ async function pruneRollout(tx: Db, { fleet, n }: RolloutName, before: Date): Pr
   await deleteAttemptsOf(tx, { fleet, n });
   for (const table of ["targets", "waves", "rollout_log", "rollouts"])
     await tx.query(`delete from ${table} where fleet = $1 and n = $2`, [fleet, n]);
+  // A control that is replayed now finds no rollout, so its first answer is no longer needed.
+  await tx.query(
+    "delete from idempotency where key like any(array['control:' || $1, 'refused:' || $1, 'refused:control:' || $1])",
+    [`${fleet}/${n}/%`],
+  );
   return true;
 }

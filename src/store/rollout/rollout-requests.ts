@@ -50,8 +50,8 @@ export const requestIdOf = ({ fleet, n, control, principal, key }: ControlCall):
     .slice(0, 32);
 
 /**
- * The key of a request's response in the `idempotency` table. These rows never expire, because a workflow reset can
- * replay the request at any time.
+ * The key of a request's response in the `idempotency` table. These rows stay as long as their rollout, because a
+ * workflow reset can replay the request at any time.
  */
 export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string): string =>
   `control:${fleet}/${n}/${control}/${requestId}`;
