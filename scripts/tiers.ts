@@ -142,7 +142,7 @@ const SLOW_PARTS: Readonly<Record<string, Part>> = {
     "access/teams-generated automation/automation-examples git/commit-wait git/git-host-statuses git/gitops-remotes",
   ),
   "slow-installs": part("e2e", "compose container depot-faults standalone"),
-  "slow-upkeep": part("e2e", "standalone-upkeep"),
+  "slow-upkeep": part("e2e", "standalone-full-disk standalone-upkeep"),
   "slow-rename": part("host", "rename"),
   "slow-fuzzing": part("contract", "api"),
   "slow-scale": part(

@@ -110,7 +110,8 @@ export const SERVER = {
     advice: "Restore PostgreSQL. The servers reconnect automatically.",
   },
   database_full: {
-    cause: "PostgreSQL cannot write, so even a pause may not be stored.",
+    cause:
+      "PostgreSQL cannot write, so even a pause may not be stored. Standalone mode [freezes all fleets](../operate/standalone.md#a-full-disk).",
     advice: "Free some space, and repeat the request. Never delete files in PostgreSQL's folder.",
   },
   temporal_unavailable: {

@@ -18,8 +18,14 @@ export const FREE_SPACE = "Free some space, or enlarge the disk.";
 
 export const RESERVE_BYTES = 64 * MIB;
 
-/** The reserve is released while PostgreSQL can still create a WAL segment, and returns only with ample room. */
-export function reserveAction(freeBytes: number, reservedBytes: number): "release" | "fill" | undefined {
-  if (freeBytes < 32 * MIB) return reservedBytes > 0 ? "release" : undefined;
-  return reservedBytes < RESERVE_BYTES && freeBytes > 4 * RESERVE_BYTES ? "fill" : undefined;
+export const REFILL_BYTES = 4 * RESERVE_BYTES;
+
+/** A disk counts as full while PostgreSQL can still create a WAL segment. */
+export const isRunningOut = (freeBytes: number): boolean => freeBytes < 32 * MIB;
+
+/** The reserve returns only with ample room. `missing`: there is none, and no room for one. */
+export function reserveAction(freeBytes: number, reservedBytes: number): "release" | "fill" | "missing" | undefined {
+  if (freeBytes > REFILL_BYTES) return reservedBytes < RESERVE_BYTES ? "fill" : undefined;
+  if (reservedBytes === 0) return "missing";
+  return isRunningOut(freeBytes) ? "release" : undefined;
 }

@@ -182,7 +182,7 @@ export const ERRORS = {
     handling: "retry",
     tell: "operator",
     says: () =>
-      "the database's disk is full; free some space and repeat the request, or stop the server to stop all offers",
+      "the database's disk is full, so the request may have had no effect; free some space and repeat it, or stop the server to stop all offers",
   },
   temporal_unavailable: {
     status: 503,

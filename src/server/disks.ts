@@ -1,10 +1,10 @@
 /** Measures the disks that the server writes to, and warns before one fills. */
-import { realpath, stat, statfs } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { hostname } from "node:os";
-import { dirname, resolve } from "node:path";
 import type { Logger } from "pino";
 import type { ServerSettings } from "../domain/config/server-config.ts";
-import { spaceLevel, type DiskSpace } from "../domain/disk-space.ts";
+import { spaceLevel } from "../domain/disk-space.ts";
+import { measureDisks } from "../files/measure-disks.ts";
 import type { Db, Pool } from "../store/database.ts";
 import { noteLowDisks, readDatabaseFolder, readDepotDisks } from "../store/low-disks.ts";
 import { cloneDirOf } from "./git-remote.ts";
@@ -13,23 +13,6 @@ import type { Role } from "./supervise.ts";
 
 const CHECK_MS = 60_000;
 const absent = (): undefined => undefined;
-
-/** One entry for each file system. */
-export async function measureDisks(paths: readonly (string | undefined)[]): Promise<DiskSpace[]> {
-  const disks = new Map<number, DiskSpace>();
-  for (const path of paths) {
-    if (path === undefined) continue;
-    const existing = await nearestExisting(resolve(path));
-    const [{ dev }, { bavail, bsize, blocks, files, ffree }] = await Promise.all([stat(existing), statfs(existing)]);
-    const hasInodes = files === 0 || ffree > 0;
-    if (!disks.has(dev))
-      disks.set(dev, { path, freeBytes: hasInodes ? bavail * bsize : 0, totalBytes: blocks * bsize });
-  }
-  return [...disks.values()];
-}
-
-const nearestExisting = async (path: string): Promise<string> =>
-  (await stat(path).catch(absent)) !== undefined || dirname(path) === path ? path : nearestExisting(dirname(path));
 
 /** The folders that the role writes to. The API role has none. */
 export const workFolders = (settings: ServerSettings, role: Role | undefined): string[] =>

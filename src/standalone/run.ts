@@ -37,8 +37,9 @@ import { checkConfig, prepareFolder, readSettings, writeConfig } from "./configu
 import { offerContext } from "./context.ts";
 import { ADMIN, openInstallation, validTokens } from "./credentials.ts";
 import { withDatabase } from "./database.ts";
+import { createDiskGuard, type DiskGuard } from "./disk-guard.ts";
 import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, startServer } from "./programs.ts";
-import { adjustReserve, keepReserve } from "./reserve.ts";
+import { relieveDisk, warnOfMissingReserve } from "./reserve.ts";
 import { prepareSecrets } from "./secret-files.ts";
 import {
   checkAccount,
@@ -63,6 +64,7 @@ type Plan = {
   external: External;
   addresses: Addresses;
   server: ServerSettings;
+  disk: DiskGuard;
   configWith(temporal: EmbeddedTemporal | undefined): Mapping;
 };
 /** Starts a process, and restarts it until the installation stops. */
@@ -79,7 +81,7 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
   const given = layoutOf(resolve(options.data));
   await checkAccount(given);
   await checkFolder(given);
-  await adjustReserve(given, log);
+  await relieveDisk(given, log);
   const folder = await openDataFolder(options.data, log, "--data");
   const ending = new AbortController();
   const { signal } = ending;
@@ -91,10 +93,11 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
     return running.current();
   };
   try {
+    await warnOfMissingReserve(given, log);
     const plan = await makePlan(folder, options);
     await startServices(plan, folder, keep, signal);
     await (options.server ? serve(plan, options, keep, signal) : standBy(plan, keep, signal));
-    keepReserve(plan.layout, log);
+    void plan.disk.watch(signal);
     keepRotatingLogs(plan.layout.logs, log);
     await ended;
   } catch (error) {
@@ -140,7 +143,8 @@ async function makePlan({ path, ports }: DataFolder, flags: StandaloneOptions): 
   for (const warning of await prepareSecrets(layout, state.installation === undefined)) log(warning);
   // Relative paths in the settings mean the same here as in the child processes.
   process.chdir(path);
-  return { layout, state, external, addresses, server, configWith };
+  const disk = createDiskGuard(layout, flags.server && !external.database ? server : undefined, log);
+  return { layout, state, external, addresses, server, disk, configWith };
 }
 
 /**
@@ -208,7 +212,8 @@ async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: A
   await keep("the depot", () => startDepot(layout, signal), programAnswers);
   const restore = { isFirst: state.isRestored === true, withoutDepot: flags.withoutDepot };
   for (const line of await continueRestore(layout, server, restore, signal)) log(line);
-  await keep("the server", () => startServer(layout, signal), programAnswers).catch(adviseOnPort);
+  const start = () => plan.disk.check().then(() => startServer(layout, signal));
+  await keep("the server", start, programAnswers).catch(adviseOnPort);
   // Only now, so that a URL whose port was taken is not kept.
   const served = [...new Set([...(state.served ?? []), url])];
   await saveState(layout.state, { ...installed, served, isRestored: undefined });

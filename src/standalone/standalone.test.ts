@@ -217,8 +217,9 @@ test("a long log is rotated while its program keeps writing", async () => {
 
 test.each([
   [31, 64, "release"],
-  [0, 0, undefined],
-  [95, 0, undefined],
+  [0, 0, "missing"],
+  [95, 0, "missing"],
+  [95, 64, undefined],
   [300, 10, "fill"],
   [300, 64, undefined],
 ])("with %d MiB free, a reserve of %d MiB gets the action %s", (free, reserved, action) => {

@@ -5,10 +5,11 @@
 import { hostname } from "node:os";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { describeSpace, FREE_SPACE, spaceLevel } from "../../domain/disk-space.ts";
+import { measureDisks } from "../../files/measure-disks.ts";
 import { failed, ok, warning } from "../../domain/doctor/findings.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readLowDisks } from "../../store/low-disks.ts";
-import { databaseFolder, measureDisks, workFolders } from "../disks.ts";
+import { databaseFolder, workFolders } from "../disks.ts";
 import { secretOf } from "../secrets.ts";
 import type { Role } from "../supervise.ts";
 import type { Check } from "./check.ts";

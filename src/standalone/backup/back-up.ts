@@ -12,7 +12,7 @@ import { copyDatabase } from "../../embedded/temporal-file.ts";
 import { dumpDatabase, type Dump } from "../../store/dump.ts";
 import { checkInstallation } from "../credentials.ts";
 import { withDatabase } from "../database.ts";
-import { adjustReserve } from "../reserve.ts";
+import { relieveDisk } from "../reserve.ts";
 import { checkAccount, checkCluster, checkFolder, readState } from "../state.ts";
 import { isInside, isLeftOut, visitPaths } from "./contents.ts";
 import { DUMP, MANIFEST, type Manifest } from "./manifest.ts";
@@ -100,7 +100,7 @@ async function dump(layout: Layout, installation: string, target: string, log: L
     });
   }
   await checkAccount(layout);
-  await adjustReserve(layout, log);
+  await relieveDisk(layout, log);
   await checkCluster(layout);
   const folder = await openDataFolder(layout.folder, log, "--data");
   let postgres: Postgres | undefined;
