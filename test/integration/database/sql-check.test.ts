@@ -36,7 +36,7 @@ const EXEMPT: string[] = [
   // Sends COPY for the tables in the catalog. standalone-backup.test.ts runs that on all of them.
   "src/store/dump.ts needs EXAMPLES: rows = copy.to(`copy ${targetOf(table)} to stdout`) is only known at run time",
   // Sends the migration files, which have built the schema under test.
-  "src/store/migrate.ts needs EXAMPLES: restoring is only known at run time",
+  "src/store/migrate.ts needs EXAMPLES: restore is not called directly",
   // Passes on the statements of all other calls.
   "src/store/preparing-client.ts needs EXAMPLES: client.query is not called directly",
 ];
