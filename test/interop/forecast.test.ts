@@ -33,6 +33,16 @@ async function planned(edits: readonly Edit[]): Promise<FleetForecast | undefine
 
 const LOGS =
   "logs: {receivers: [otlp], processors: [filter/noise, transform, resource, batch], exporters: [otlp_http/main]}";
+const TENANT: Edit[] = [
+  ['"0.0.0.0:4317"', '"0.0.0.0:4317", include_metadata: true'],
+  ["timeout: 1s", "metadata_keys: [tenant]"],
+  ["headers: {x-scope-orgid: planted-shop, ", "auth: {authenticator: headers_setter}\n        headers: {"],
+  [
+    "    service:",
+    "    extensions: {headers_setter: {headers: [{key: x-scope-orgid, from_context: tenant}]}}\n" +
+      "    service:\n      extensions: [headers_setter]",
+  ],
+];
 const DELETE_NAME = adding("traces", "resource/trim", "{attributes: [{key: service.name, action: delete}]}");
 
 const transforming = (statement: string, mode = "ignore"): Edit[] =>
@@ -219,17 +229,14 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
   test.each<[string, Edit[], Edit[], RegExp]>([
     [
       "a tenant that a batch no longer passes on",
-      [
-        ['"0.0.0.0:4317"', '"0.0.0.0:4317", include_metadata: true'],
-        ["timeout: 1s", "metadata_keys: [tenant]"],
-        ["headers: {x-scope-orgid: planted-shop, ", "auth: {authenticator: headers_setter}\n        headers: {"],
-        [
-          "    service:",
-          "    extensions: {headers_setter: {headers: [{key: x-scope-orgid, from_context: tenant}]}}\n" +
-            "    service:\n      extensions: [headers_setter]",
-        ],
-      ],
+      TENANT,
       [["metadata_keys: [tenant]", "timeout: 1s"]],
+      /x-scope-orgid disappears from logs/,
+    ],
+    [
+      "a tenant that queue_batch does not pass on",
+      TENANT,
+      adding("logs", "queue_batch", "{}"),
       /x-scope-orgid disappears from logs/,
     ],
     [

@@ -28,6 +28,12 @@ export const processors: Rows<Step> = {
   metrics_transform: { test: "runs", takesPlaceholders: true, renamed: "0.152.0" },
   metricsgeneration: { test: "runs" },
   probabilistic_sampler: { test: "runs", selects: "bySampling", traps: ["samplerWithoutId"] },
+  // It keeps the headers of a request that is alone in its batch, so running it would pass a test that hosts fail.
+  queue_batch: {
+    test: "bypassed",
+    buffer: { ms: 200, setBy: "batch.flush_timeout", enabledBy: "batch.enabled" },
+    batchesBy: "batch.partition.metadata_keys",
+  },
   queued_retry: { removed: ["0.51.0", "set sending_queue and retry_on_failure on the exporters"] },
   redaction: { test: "runs" },
   remoteobserver: { removed: ["0.136.0", "use the remotetap processor"] },
