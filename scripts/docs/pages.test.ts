@@ -85,7 +85,7 @@ test("no other page starts our programs with npx, which would download whatever 
 
 /** Generated references and the test ledgers are lookup tables, which may be long. */
 const TABLES =
-  /^docs\/reference\/(?:access|benchmarks|configuration|errors|metrics|myrctl|schema|simulator|updater-configuration)\.md$|^test\/ledgers\//;
+  /^docs\/reference\/(?:access|benchmarks|components|configuration|errors|metrics|myrctl|schema|simulator|updater-configuration)\.md$|^test\/ledgers\//;
 const MAX_PAGE_BYTES = 16_384;
 
 test("no hand-written page is over 16 KB: split it by topic", () => {
