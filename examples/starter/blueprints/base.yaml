@@ -34,7 +34,6 @@ spec:
           memory: {}
           load: {}
     processors:
-      batch: {}
       resource:
         attributes:
           - {key: host.name, value: "{{ agent.hostName }}", action: upsert}
@@ -42,6 +41,8 @@ spec:
     exporters:
       otlp_http:
         endpoint: "{{ parameters.endpoint }}"
+        # Batches without the batch processor, which upstream is retiring. The size counts requests before batching.
+        sending_queue: {queue_size: 10000, batch: {}}
         headers:
           # Set it on each host: `myriarch-updater enroll --env-file FILE`. Remove the header if you need no token.
           authorization: Bearer ${env:OTLP_TOKEN}
@@ -53,15 +54,15 @@ spec:
       pipelines:
         logs:
           receivers: [otlp]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
         metrics:
           receivers: [otlp, host_metrics]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
         traces:
           receivers: [otlp]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
   # Fragments are merged in order where `when` is true. They append to the component lists of pipelines.
   fragments:
