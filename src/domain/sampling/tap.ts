@@ -11,28 +11,38 @@ const HIDDEN = `# ${TAP_NAME} `;
 export const TOKEN_HEADER = "x-sample-token";
 const MAX_RECEIVERS = 32;
 
+/**
+ * A batch keeps a full queue's error from the senders, who would otherwise send their data again. Upstream is replacing
+ * the first processor with the second, whose queue has room for more requests than can wait for one batch.
+ */
+export const BATCHERS: readonly [Entry, ...Entry[]] = [
+  [`batch/${TAP_NAME}`, { timeout: "200ms", send_batch_size: 1_000, send_batch_max_size: 1_000 }],
+  [
+    `queue_batch/${TAP_NAME}`,
+    { queue_size: 2_000, batch: { flush_timeout: "200ms", min_size: 1_000, max_size: 1_000 } },
+  ],
+];
+
 /** `receivers`: the receiver at index N is exported to `URL/N`. */
 export type Tapped = { text: string; receivers: string[] };
 
 /** Undefined if the text is not a block mapping with a pipeline, as the supervisor writes it. */
-export function withTap(text: string, url: string, token: string): Tapped | undefined {
+export function withTap(text: string, url: string, token: string, batcher: Entry = BATCHERS[0]): Tapped | undefined {
   const document = parseDocument(text, { logLevel: "silent" });
   const inputs = document.errors.length > 0 ? [] : topologyOf(document.toJS()).inputs;
   const receivers = [...new Set(inputs.map(({ id }) => id))].slice(0, MAX_RECEIVERS);
   if (receivers.length === 0) return undefined;
-  const [batch, exporterOf] = [`batch/${TAP_NAME}`, (at: number) => `otlp_http/${TAP_NAME}-${at}`];
+  const [batch, exporterOf] = [batcher[0], (at: number) => `otlp_http/${TAP_NAME}-${at}`];
   const exporters = receivers.map((_, at): Entry => [exporterOf(at), exporterSettings(`${url}/${at}`, token)]);
   const pipelines = inputs.flatMap(({ id, signal }): Entry[] => {
     const at = receivers.indexOf(id);
     const pipeline = { receivers: [id], processors: [batch], exporters: [exporterOf(at)] };
     return at < 0 ? [] : [[`${signal}/${TAP_NAME}-${at}`, pipeline]];
   });
-  // The batch keeps a full queue's error from the senders, who would otherwise send their data again.
-  const processors: Entry[] = [[batch, { timeout: "200ms", send_batch_size: 1_000, send_batch_max_size: 1_000 }]];
   const tapped = [
     [["service", "pipelines"], pipelines] as const,
     [["exporters"], exporters] as const,
-    [["processors"], processors] as const,
+    [["processors"], [batcher]] as const,
   ].reduce<string | undefined>((it, [path, entries]) => it && insert(it, path, entries), text);
   return tapped === undefined || withoutTap(tapped) !== text ? undefined : { text: tapped, receivers };
 }

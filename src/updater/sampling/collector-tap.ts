@@ -56,28 +56,25 @@ export class CollectorTap {
     return runs && runningId(runs);
   }
 
-  async add(tapped: string): Promise<NotAdded | undefined> {
-    const { host, folder, launch, collectorPath } = this.deps;
+  /** `choices` are `config` with different taps. */
+  async add(config: string, choices: readonly string[]): Promise<NotAdded | undefined> {
+    const { folder, collectorPath } = this.deps;
     const [run, binaryPath] = [await this.run(), await collectorPath()];
     if (run === undefined || binaryPath === undefined) return { reason: "no collector is running" };
-    const rereading = rereadingReceivers(parse(withoutTap(tapped), { logLevel: "silent" }));
+    const rereading = rereadingReceivers(parse(config, { logLevel: "silent" }));
     if (rereading.length > 0)
       return {
         reason: `${listText(rereading)} would send all files again after each reload; set storage to a file_storage extension`,
       };
     await writeState(folder, MARKER_FILE, { run: "" });
-    await this.write(this.candidate, tapped);
-    const validation = { ...host.preflight, binaryPath, validate: launch, effectiveConfig: this.candidate };
-    const rejection = await rejectionOf(validation, host.clock, host.log);
-    await host.files.remove(this.candidate);
-    if (rejection !== undefined)
-      return { reason: `the collector needs batch and otlp_http for a sample: ${rejection}` };
+    const tapped = await this.firstValid(choices, binaryPath);
+    if (typeof tapped !== "string") return tapped;
     await this.untilStarted();
     const { waiting, delayMs } = await this.queues.check();
     if (waiting.length > 0)
       return { reason: `${listText(waiting)} has queued data for its backend, which a reload could lose` };
     if (delayMs > 0) return { delayMs };
-    if ((await this.run()) !== run || (await this.config()) !== withoutTap(tapped))
+    if ((await this.run()) !== run || (await this.config()) !== config)
       return { reason: "the collector or its configuration has just changed" };
     await writeState(folder, MARKER_FILE, { run });
     await this.write(this.file, tapped);
@@ -105,6 +102,20 @@ export class CollectorTap {
     await host.files.remove(this.candidate);
     await host.files.remove(join(folder.folder, MARKER_FILE));
     return true;
+  }
+
+  private async firstValid(choices: readonly string[], binaryPath: string): Promise<string | NotAdded> {
+    const { host, launch } = this.deps;
+    const validation = { ...host.preflight, binaryPath, validate: launch, effectiveConfig: this.candidate };
+    let first: string | undefined;
+    for (const text of choices) {
+      await this.write(this.candidate, text);
+      const rejection = await rejectionOf(validation, host.clock, host.log);
+      await host.files.remove(this.candidate);
+      if (rejection === undefined) return text;
+      first ??= rejection;
+    }
+    return { reason: `the collector needs otlp_http, and batch or queue_batch, for a sample: ${first}` };
   }
 
   private async untilStarted(): Promise<void> {

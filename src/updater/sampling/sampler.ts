@@ -1,7 +1,7 @@
 /** Records one sample at a time. It ends automatically, and the data is only ever in memory. */
 import type { HostRequest, HostResponse } from "../../domain/diagnostics/wire.ts";
 import { SAMPLE_LIMITS } from "../../domain/sampling/limits.ts";
-import { withTap, type Tapped } from "../../domain/sampling/tap.ts";
+import { BATCHERS, withTap, type Tapped } from "../../domain/sampling/tap.ts";
 import { encryptorFor, type Encrypt } from "../../net/sample-envelope.ts";
 import { CollectorTap, type NotAdded, type TapDeps } from "./collector-tap.ts";
 import { openListener, type Listener } from "./listener.ts";
@@ -73,16 +73,22 @@ export class Sampler {
   private async sample(it: Omit<Recording, "tapped" | "listener">, answer: (it: HostResponse) => void): Promise<void> {
     const listener = await openListener();
     try {
-      const tapped = withTap(await this.tap.config(), listener.url, listener.token);
+      const config = await this.tap.config();
+      const choices = BATCHERS.flatMap((batcher) => withTap(config, listener.url, listener.token, batcher) ?? []);
+      const [tapped] = choices;
       if (tapped === undefined) return answer(refused("the collector has no pipeline with a receiver"));
       let notAdded: NotAdded | undefined = { reason: "an update is in progress" };
       await this.deps.whileIdle(async () => {
-        notAdded = await this.tap.add(tapped.text);
+        notAdded = await this.tap.add(
+          config,
+          choices.map(({ text }) => text),
+        );
       });
       if (notAdded !== undefined) return answer(await this.decline(notAdded));
       this.results.set(it.id, null);
       answer({ kind: "sample" });
-      await this.record({ ...it, tapped, listener });
+      const added = await this.tap.config();
+      await this.record({ ...it, tapped: choices.find(({ text }) => text === added) ?? tapped, listener });
     } finally {
       await this.removeTap();
       listener.close();
