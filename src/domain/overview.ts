@@ -2,7 +2,7 @@
  * Everything that needs an operator's attention, most severe first, each with its start time and a suggested action.
  */
 import { versionNotice, type HostProgram } from "./agents/host-programs.ts";
-import { incidentAdvice, lossesText, stoppedVerb } from "./data-flow/delivery/incident.ts";
+import { incidentAdvice, lossesText, stoppedVerb } from "./data-flow/describe/delivery.ts";
 import type { Loss } from "./data-flow/delivery/watch-streams.ts";
 import { BROKEN_ADVICE, brokenText, type BrokenFleet } from "./explain/explain-broken-fleet.ts";
 import { LOSS_ADVICE, lossText, lostText } from "./explain/explain-loss.ts";

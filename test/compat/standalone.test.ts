@@ -359,15 +359,6 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
 
   if (isFormat5(release)) {
     const untilChecks = (rollout: string, ...checks: string[]) => untilEqual(() => checksOf(it, rollout), checks);
-    /** The gate may ask again before it changes the last host that delivers. That is no promise, so both ways pass. */
-    async function approveTotalDrop(rollout: string): Promise<void> {
-      const stateOf = async (): Promise<string> => (await rolloutStates(it))[rollout] ?? "";
-      await send("approve", rollout);
-      await untilEqual(async () => ["succeeded", "paused data_flow"].includes(await stateOf()), true);
-      if ((await stateOf()) === "succeeded") return;
-      expect(await checksOf(it, rollout)).toContain("pending");
-      await finish("resume", rollout);
-    }
 
     test.concurrent.for([
       ["deleted/2", "before"],
@@ -386,7 +377,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     test.concurrent("keeps the drop that a user accepted, for the canary and the next wave", async ({ expect }) => {
       await untilChecks("accepted/2", "succeeded passed", "pending");
       await untilDelivering(it, "accepted-0002");
-      await approveTotalDrop("accepted/2");
+      await finish("approve", "accepted/2");
       const dropped = { phase: "succeeded", dataFlow: { state: "passed", after: { logs: { sent: 0 } } } };
       expect(await targetsOf(it, "accepted/2")).toMatchObject([dropped, dropped]);
     });

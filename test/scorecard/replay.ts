@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { rejectionIn } from "../../src/domain/data-flow/rejection-log.ts";
 import { FlowReporter } from "../../src/domain/data-flow/reporter.ts";
+import { RULES } from "../../src/domain/data-flow/rules/table.ts";
 import { trafficKeys } from "../../src/domain/data-flow/streams.ts";
 import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/data-flow/summary.ts";
 import { topologyOf } from "../../src/domain/data-flow/topology.ts";
@@ -18,7 +19,8 @@ import {
   type Traffic,
   type UnchangedHost,
 } from "../../src/domain/data-flow/gate/carriers.ts";
-import { checkHost, lookbackMs, watchEveryMs } from "../../src/domain/data-flow/gate/check-host.ts";
+import { checkHost } from "../../src/domain/data-flow/gate/check-host.ts";
+import { lookbackMs, watchEveryMs } from "../../src/domain/data-flow/gate/timing.ts";
 import { changeBetween, type FlowChange } from "../../src/domain/data-flow/gate/flow-change.ts";
 import { startCheck, type FlowCheck, isSettled } from "../../src/domain/data-flow/gate/flow-check.ts";
 import {
@@ -104,9 +106,18 @@ export type Verdict = {
   isStopped: boolean;
   stopMs: number | null;
   says: string;
+  /** The row of the rule table that decided, or the hold that needs no rule. Empty without a stop. */
+  rule: string;
 };
+type Stop = Pick<Verdict, "says" | "rule"> & { stopMs: number };
 
-const held = (stopMs: number, says: string): Verdict => ({ outcome: "held", isStopped: true, stopMs, says });
+const held = (stop: Stop): Verdict => ({ outcome: "held", isStopped: true, ...stop });
+export const nameOf = ({ rule, test }: { rule: string; test: string }): string => `${rule}.${test}`;
+const stopOf = ({ says, findings = [] }: FlowCheck, stopMs: number): Stop => ({
+  stopMs,
+  says,
+  rule: findings.map(nameOf)[0] ?? "",
+});
 
 /** What a replay needs. `isUpgrade`: the change is a new version. `bakeMs`: the wave ends this long after the host's first verdict. */
 export type Scene = Pick<
@@ -123,7 +134,7 @@ function policyOf(recording: Scene): FlowPolicy {
 }
 
 /** `phase`: the updaters start that many readings later, which shifts their reports within the minute. */
-export function replay(recording: Scene, phase = 0): Verdict {
+export function replay(recording: Scene, phase = 0, rules = RULES): Verdict {
   const policy = policyOf(recording);
   const canary = new ReplayedHost(recording.canary, phase);
   const others = recording.controls.map((it) => new ReplayedHost(it, phase));
@@ -131,21 +142,21 @@ export function replay(recording: Scene, phase = 0): Verdict {
   const change = changeBetween(topologyOf(recording.before), topologyOf(recording.after), recording.isUpgrade !== true);
   const before = trafficOf(streamsOf([change]), asUnchanged([canary, ...others]), EPOCH_MS);
   const removal = decideOnRemovals(before.streams, policy);
-  if (removal.is === "hold") return held(0, removal.reason);
-  const { check, hold } = checkCanary(recording, { canary, others, change, policy });
-  if (check.state === "regressed") return { ...held(hold?.stopMs ?? 0, check.says), outcome: "reverted" };
-  if (hold !== undefined && isHeld(check)) return held(hold.stopMs, hold.says);
+  if (removal.is === "hold") return held({ stopMs: 0, says: removal.reason, rule: "before any restart" });
+  const { check, hold } = checkCanary(recording, { canary, others, change, policy, rules });
+  if (check.state === "regressed") return { ...held(stopOf(check, hold?.stopMs ?? 0)), outcome: "reverted" };
+  if (hold !== undefined && isHeld(check)) return held(hold);
   const last = holdForLastHost(before, check, others, recording.endMs);
-  if (last.is === "hold") return held(recording.endMs, last.reason);
+  if (last.is === "hold") return held({ stopMs: recording.endMs, says: last.reason, rule: "last delivering host" });
   const { busy, ...rest } = recording;
   // A selector has forced an idle canary, so the next wave begins with a host that has the traffic.
   if (busy !== undefined && hold === undefined && before.streams.some(({ key }) => !check.delivered?.includes(key))) {
-    const next = replay({ ...rest, canary: busy, startedMs: busy.startedMs }, phase);
+    const next = replay({ ...rest, canary: busy, startedMs: busy.startedMs }, phase, rules);
     return { ...next, stopMs: next.stopMs === null ? null : recording.endMs + next.stopMs };
   }
-  if (hold !== undefined) return { ...held(hold.stopMs, hold.says), isStopped: false };
+  if (hold !== undefined) return { ...held(hold), isStopped: false };
   const outcome = check.state === "no_evidence" || check.state === "checking" ? "no evidence" : "passed";
-  return { outcome, isStopped: false, stopMs: null, says: check.says };
+  return { outcome, isStopped: false, stopMs: null, says: check.says, rule: "" };
 }
 
 /** Added to the recorded times, which are around 0, because 0 means "never" in a host's `active`. */
@@ -185,13 +196,19 @@ function holdForLastHost(
 
 const isHeld = ({ state }: FlowCheck): boolean => state === "backend" || state === "unconfirmed";
 
-type Rollout = { canary: ReplayedHost; others: ReplayedHost[]; change: FlowChange; policy: FlowPolicy };
+type Rollout = {
+  canary: ReplayedHost;
+  others: ReplayedHost[];
+  change: FlowChange;
+  policy: FlowPolicy;
+  rules: typeof RULES;
+};
 
 /** Runs until the end of the recording, or the canary's revert. `hold` describes the first hold or revert. */
 function checkCanary(
   { startedMs, endMs, bakeMs = Infinity }: Scene,
-  { canary, others, change, policy }: Rollout,
-): { check: FlowCheck; hold: { stopMs: number; says: string } | undefined } {
+  { canary, others, change, policy, rules }: Rollout,
+): { check: FlowCheck; hold: Stop | undefined } {
   const baseline = baselineOf(canary.samples, 0) ?? NO_BASELINE;
   let check = startCheck(baseline, undefined);
   const comparisonHosts = others.flatMap((host) => {
@@ -200,21 +217,24 @@ function checkCanary(
   });
   const forMs = lookbackMs(policy, baseline, change);
   const fixed = { baseline, change, policy, offeredMs: 0, changedMs: startedMs, isWaived: false };
-  let hold: { stopMs: number; says: string } | undefined;
+  let hold: Stop | undefined;
   canary.reporter.noteChange(0);
   let bakedMs = Infinity;
   for (let nowMs = startedMs; nowMs <= endMs && check.state !== "regressed";) {
     for (const host of [canary, ...others]) host.advance(nowMs);
     const recent = ({ samples }: ReplayedHost): FlowSample[] => samples.filter(({ atMs }) => atMs > nowMs - forMs);
-    const checked = checkHost({
-      ...fixed,
-      check,
-      nowMs,
-      samples: recent(canary),
-      comparisonHosts: comparisonHosts.map((it) => ({ ...it, isChanged: false, samples: recent(it.host) })),
-    });
+    const checked = checkHost(
+      {
+        ...fixed,
+        check,
+        nowMs,
+        samples: recent(canary),
+        comparisonHosts: comparisonHosts.map((it) => ({ ...it, isChanged: false, samples: recent(it.host) })),
+      },
+      rules,
+    );
     ({ check } = checked);
-    if (isHeld(check) || check.state === "regressed") hold ??= { stopMs: nowMs, says: check.says };
+    if (isHeld(check) || check.state === "regressed") hold ??= stopOf(check, nowMs);
     if (check.state !== "checking") bakedMs = Math.min(bakedMs, Math.max(nowMs, startedMs + HEALTH_WAIT_MS) + bakeMs);
     // A hold that has lasted for another whole bake does not lift by chance any more.
     if (nowMs >= (isSettled(check.state) ? bakedMs : bakedMs + bakeMs)) break;

@@ -1,13 +1,15 @@
 /** Runs the data flow checks that are due. A check is due when its host's next report is, so idle time costs nothing. */
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { hadTraffic } from "../../domain/data-flow/gate/baseline.ts";
-import { checkHost, lookbackMs, watchEveryMs } from "../../domain/data-flow/gate/check-host.ts";
-import { MAX_COMPARISON_HOSTS, type ComparisonSamples } from "../../domain/data-flow/gate/comparison-hosts.ts";
+import { checkHost } from "../../domain/data-flow/gate/check-host.ts";
+import { lookbackMs, watchEveryMs } from "../../domain/data-flow/gate/timing.ts";
+import { type ComparisonSamples } from "../../domain/data-flow/gate/comparison-hosts.ts";
+import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { figuresOf } from "../../domain/data-flow/gate/figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import { endCheck, isSettled } from "../../domain/data-flow/gate/flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
-import { periodsOf } from "../../domain/data-flow/gate/totals.ts";
+import { periodsOf } from "../../domain/data-flow/ledger.ts";
 import { isFinalPhase } from "../../domain/rollout/phases.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
 import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
@@ -62,9 +64,7 @@ export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, ma
     if (row === undefined || due.length === 0) return pass;
     const waves = await readWaves(pool, row.fleet, row.n);
     const batch =
-      policy === undefined
-        ? endChecks(due, waves)
-        : await runChecks(pool, { row, waves, policy, nowMs: now.getTime() }, due);
+      policy === undefined ? endChecks(due) : await runChecks(pool, { row, waves, policy, nowMs: now.getTime() }, due);
     const hasNews = batch.results.some(({ from, check }) => from.check.state !== check.state);
     const written = await write(pool, row, batch, hasNews, now);
     pass.changed.push(...written.changed);
@@ -85,18 +85,15 @@ type Batch = { results: CheckResult[]; figures: ComparisonFigures[]; watched: Ma
 const waveOf = ({ waves }: Pick<Scope, "waves">, { wave }: DueCheck): WaveRow | undefined =>
   waves.find(({ k }) => k === wave);
 
-function endChecks(over: readonly DueCheck[], waves: readonly WaveRow[]): Batch {
-  const results = over.map((from) => {
-    const check = endCheck(from.check, waveOf({ waves }, from)?.state === "ended");
-    return { from, check, after: null, nextMs: null };
-  });
+function endChecks(over: readonly DueCheck[]): Batch {
+  const results = over.map((from) => ({ from, check: endCheck(from.check), after: null, nextMs: null }));
   return { results, figures: [], watched: new Map() };
 }
 
 async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promise<Batch> {
   const { policy, nowMs } = scope;
   const { over = [], waiting = [], running = [] } = Object.groupBy(due, (it) => stageOf(it, scope));
-  const batch = endChecks(over, scope.waves);
+  const batch = endChecks(over);
   for (const from of waiting)
     batch.results.push({ from, check: from.check, after: null, nextMs: onTick(nowMs + reportEveryMs(policy)) });
   if (running.length === 0) return batch;

@@ -9,7 +9,7 @@ import {
   HISTORY_MS,
 } from "../../domain/data-flow/gate/baseline.ts";
 import { chooseBaseline } from "../../domain/data-flow/gate/choose-baseline.ts";
-import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/comparison-hosts.ts";
+import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { startCheck } from "../../domain/data-flow/gate/flow-check.ts";
 import { reportEveryMs } from "../../domain/data-flow/gate/flow-policy.ts";
 import type { Db } from "../../store/database.ts";

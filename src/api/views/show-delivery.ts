@@ -1,7 +1,7 @@
 /** A fleet's delivery incident and throughput history, as the API shows them. */
 import type { z } from "zod";
 import { chartOf, HOUR_MS, rangeStart, stepMinutes } from "../../domain/data-flow/delivery/history.ts";
-import { incidentAdvice, incidentText } from "../../domain/data-flow/delivery/incident.ts";
+import { incidentAdvice, incidentText } from "../../domain/data-flow/describe/delivery.ts";
 import type * as schemas from "../../domain/api-schemas/delivery.ts";
 import type { Pool } from "../../store/database.ts";
 import { readMarkers, readPeriods } from "../../store/delivery/history.ts";

@@ -8,7 +8,7 @@ import type {
   RolloutFlowGraphs,
 } from "../../domain/api-schemas/flow-graph.ts";
 import { isTrouble } from "../../domain/flow-graph/answer.ts";
-import { shareText } from "../../domain/flow-graph/findings.ts";
+import { shareText } from "../../domain/data-flow/describe/findings.ts";
 import { plural } from "../../domain/plural.ts";
 import { fields, sections, shortTime, table, type Column, type Field, type Fit } from "./print.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";

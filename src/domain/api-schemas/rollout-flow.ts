@@ -1,5 +1,6 @@
 /** API schemas for the data flow gate's results, per wave and per target. */
 import { z } from "zod";
+import { EVIDENCE, RESULTS, SITE_KINDS } from "../data-flow/finding.ts";
 import { SIGNALS } from "../data-flow/summary.ts";
 import { FLOW_STATES, type FlowState } from "../data-flow/gate/flow-check.ts";
 import { time } from "./common.ts";
@@ -24,6 +25,10 @@ const perState = Object.fromEntries(FLOW_STATES.map((it) => [it, z.int()])) as R
 export const waveFlow = z
   .object({
     counts: z.object(perState).describe("Hosts that were offered the change, by the state of their check."),
+    partlyUnknown: z
+      .int()
+      .exactOptional()
+      .describe("The `passed` hosts with traffic or an exporter that could not be checked."),
     updated: group.describe(
       "The wave's hosts that have figures. Rates are sums; queue and memory are the highest of any host.",
     ),
@@ -42,10 +47,32 @@ export const waveFlow = z
   })
   .describe("Data flow before and after the change. Absent if the policy has no `dataFlow` or no host has started.");
 
+const finding = z.object({
+  site: z.object({
+    kind: z.enum(SITE_KINDS),
+    signal: z.enum(SIGNALS).nullable(),
+    id: z.string().nullable().describe("Null for all components of the kind."),
+    was: z.string().exactOptional().describe("The component's ID before the change."),
+    status: z.string().exactOptional().describe("The HTTP or gRPC status of rejected requests."),
+  }),
+  rule: z.string().describe("Such as `export_fails`. Later releases may add rules."),
+  result: z.enum(RESULTS),
+  evidence: z.enum(EVIDENCE),
+  expected: z.number().describe("What should have come through: items, unless the rule counts something else."),
+  measured: z.number().describe("What did come through."),
+  windowSeconds: z.number().describe("The time that both amounts cover. 0 if nothing was measured."),
+  since: time.describe("When it began, at the latest."),
+  message: z.string(),
+});
+
 export const targetFlow = z
   .object({
     state: z.enum(FLOW_STATES),
-    says: z.string().describe("The finding. Empty if there is none."),
+    says: z.string().describe("The finding. Empty if there is none. In the state `passed`, it names what is unknown."),
+    findings: z
+      .array(finding)
+      .exactOptional()
+      .describe("One for each site, the deciding one first. Absent until the check has run, and up to 0.5.0."),
     before: flowFigures.nullable(),
     after: flowFigures.nullable(),
     measuredAt,

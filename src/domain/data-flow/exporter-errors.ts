@@ -1,11 +1,12 @@
 /** Decides which logged error a report shows for each exporter. Times are from the clock of the readings. */
+import { isStalled, isStuck } from "./queue.ts";
 import { errorKey, type LoggedError } from "./error-log.ts";
 import type { ExporterFlow, FlowSummary } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 
-/** An exporter whose queue is at least half full counts as failing, even if it sends some data. */
-export const isFailing = ({ sent, failed, maybeRejected = 0, queueSize, queueCapacity }: ExporterFlow): boolean =>
-  failed + maybeRejected > 0 || (queueSize > 0 && (sent === 0 || 2 * queueSize >= queueCapacity));
+/** An exporter with a stuck queue counts as failing, even if it sends some data. */
+export const isFailing = (it: ExporterFlow): boolean =>
+  it.failed + (it.maybeRejected ?? 0) > 0 || isStalled(it) || isStuck(it, 0);
 
 /** Errors logged before `sinceMs` belong to an earlier failure or an earlier run of the collector. */
 type State = { sinceMs: number; isFailing: boolean };

@@ -1,4 +1,5 @@
 /** Rates per second, of one host's samples or of a fleet's. */
+import { addUp } from "./ledger.ts";
 import {
   FLOW_TIMING,
   perSecond,
@@ -89,21 +90,10 @@ const countsOf = ({ id, signal, sent, failed, queueSize, queueCapacity }: Export
   queueCapacity,
 });
 
-/** One row for each signal and ID. Fields other than `summed` come from the last row. */
-function total<K extends string, R extends { id?: string; signal: Signal } & Record<K, number>>(
-  rows: readonly R[],
-  summed: readonly K[],
-): R[] {
-  const totals = new Map<string, R>();
-  for (const row of rows) {
-    const key = `${SIGNALS.indexOf(row.signal)} ${row.id}`;
-    const before = totals.get(key);
-    const sum: Record<K, number> = { ...row };
-    for (const name of summed) sum[name] += before?.[name] ?? 0;
-    totals.set(key, sum as R);
-  }
-  return [...totals].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row);
-}
+const total: typeof addUp = (rows, summed) =>
+  addUp(rows, summed).toSorted(
+    (a, b) => SIGNALS.indexOf(a.signal) - SIGNALS.indexOf(b.signal) || ((a.id ?? "") < (b.id ?? "") ? -1 : 1),
+  );
 
 /**
  * Joins the newest samples of the collector's current run into one that covers `atLeastMs`, if there are enough. A window

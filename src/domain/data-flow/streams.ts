@@ -1,8 +1,13 @@
 /** A stream is one signal at one receiver or exporter. */
 import type { FlowReport, Signal } from "./summary.ts";
+import type { Site } from "./finding.ts";
 import { ORIGINS, type Origin } from "./entrances.ts";
 
 export const streamKey = (side: "in" | "out", signal: Signal, id: string): string => `${side} ${signal} ${id}`;
+
+/** A site's stream as the baseline names it. Without an ID, it stands for any stream of the signal. */
+export const streamOf = ({ kind, signal, was = "" }: Site): string =>
+  signal === null ? "" : streamKey(kind === "receiver" ? "in" : "out", signal, was);
 
 /** The keys of the streams that accepted or delivered something. */
 export function activeStreams(report: FlowReport): string[] {

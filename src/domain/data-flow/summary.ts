@@ -87,21 +87,8 @@ export const FLOW_TIMING = {
   inFlightMs: 10_000,
 } as const;
 
-/** A queue with a lower fill may have only its requests in flight. */
-export const NOTABLE_FILL = 0.01;
-
 /** The server keeps this many samples of a host: two hours at rest, or ten minutes of fast reports. */
 export const HISTORY_SAMPLES = 120;
-
-/**
- * `stalled` means that an exporter had data and sent none of it. `idle` means that no exporter stalled or delivered,
- * which is normal between two scrapes of a receiver.
- */
-export function deliveryOf(report: FlowReport): "stalled" | "delivering" | "idle" {
-  if ("unavailable" in report) return "idle";
-  if (report.exporters.some(({ sent, failed, queueSize }) => sent === 0 && failed + queueSize > 0)) return "stalled";
-  return report.exporters.some(({ sent }) => sent > 0) ? "delivering" : "idle";
-}
 
 export const perSecond = (count: number, windowMs: number): number => (count * 1_000) / windowMs;
 

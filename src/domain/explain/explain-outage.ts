@@ -1,7 +1,6 @@
 /** Causes that come before all others: the server refuses a host, the host has left, or the host's data does not arrive. */
-import { silenceText, type Silence } from "../data-flow/delivery/host-silence.ts";
-import type { FlowReport } from "../data-flow/summary.ts";
-import { namesText } from "./explain-host.ts";
+import { type Silence } from "../data-flow/delivery/host-silence.ts";
+import { silenceText } from "../data-flow/describe/delivery.ts";
 import type { HostExplained } from "./host-verdict.ts";
 import { instantText } from "./explain-time.ts";
 
@@ -42,16 +41,6 @@ export const explainDeparture = (
   waitsFor: "nobody",
   todo: null,
 });
-
-/** `report` is the latest report in which an exporter had data and sent none. */
-export function stallText(report: FlowReport | undefined, sinceMs: number): string {
-  const exporters = report === undefined || "unavailable" in report ? [] : report.exporters;
-  const causes = exporters
-    .filter(({ sent, failed, queueSize }) => sent === 0 && failed + queueSize > 0)
-    .map(({ id, signal, failed }) => `exporter ${id} ${failed > 0 ? "fails to send" : "only queues"} ${signal}`);
-  const what = exporters.some(({ sent }) => sent > 0) ? "part of its data" : "data";
-  return `not delivering ${what} since ${instantText(sinceMs)}${causes.length === 0 ? "" : `: ${namesText(causes)}`}`;
-}
 
 export function withStall(other: HostExplained, hostName: string, stall: string): HostExplained {
   const todo = `read the exporter's error with \`myrctl logs ${hostName}\`, and check the backend's address and credential`;

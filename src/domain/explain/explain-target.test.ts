@@ -332,7 +332,7 @@ describe("with a data flow check", () => {
 
   test("a success shows the data flow rates, and a rollback does not", () => {
     expect(explainTarget(at("succeeded", { target: { flow } })).what).toContain(
-      "data still flows (logs accepted 80/s → 78/s, sent 80/s → 78/s; queue 0% → 0%)",
+      "(logs accepted 80/s → 78/s, sent 80/s → 78/s; queue 0% → 0%)",
     );
     const back = at("succeeded", { target: { flow }, attempt: { direction: "back" } });
     expect(explainTarget(back).what).not.toContain("80/s");

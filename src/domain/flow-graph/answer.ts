@@ -7,7 +7,7 @@ import {
   type FlowVerdict,
   type GraphComponent,
 } from "../api-schemas/flow-graph.ts";
-import { isLocalExporter } from "../data-flow/gate/totals.ts";
+import { isLocalExporter } from "../data-flow/components.ts";
 import { listText, plural } from "../plural.ts";
 import { onHosts } from "./findings.ts";
 
@@ -82,8 +82,11 @@ export function quietAnswer(
   const [largest] = components
     .flatMap(({ finding }) => (finding?.intent === "unknown" ? finding : []))
     .toSorted((a, b) => (b.share ?? 0) - (a.share ?? 0));
+  const blind = exporters
+    .flatMap(({ note }) => (note === null ? [] : `; their arrival is unknown, because ${note}`))
+    .slice(0, 1);
   const drop = largest === undefined ? "" : `; ${largest.message}, and its intent is unknown`;
-  return answerOf("delivering", `${signals} are sent without failures${local}${part}${drop}`);
+  return answerOf("delivering", `${signals} are sent without failures${local}${part}${drop}${blind.join("")}`);
 }
 
 /** The answer of a rollout's changed hosts. Trouble that the gate does not attribute to the change may be older. */

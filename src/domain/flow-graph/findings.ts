@@ -1,16 +1,13 @@
-/** What the counts show at each component. */
+/** Shows the sum of the hosts' findings at each component. */
 import type { Finding } from "../api-schemas/flow-graph.ts";
-import { percentText } from "../data-flow/gate/figures.ts";
+import { describeFinding } from "../data-flow/describe/findings.ts";
+import { lostShare, type RuleName } from "../data-flow/finding.ts";
+import { intentOf, isEnough, isNotableLoss } from "../data-flow/rules/groups.ts";
+import type { Signal } from "../data-flow/summary.ts";
 import { plural } from "../plural.ts";
-import { ENOUGH_RATE, intentOf, type Declarations } from "./declared.ts";
+import { leastDeclared, type Declarations } from "./declared.ts";
 import type { Node } from "./graph.ts";
-import { lostShare } from "./measures.ts";
-
-/** A large fleet nearly always has a host that fails a few items. */
-const LEAST_LOSS = 0.01;
-
-/** Only a complete loss reads as "all". */
-export const shareText = (share: number): string => (share >= 1 ? "all" : percentText(Math.min(share, 0.99)));
+import type { Counts } from "./measures.ts";
 
 /** `hosts`: the number of measured hosts. `period` names the measured time. */
 export type Context = Declarations & { nodes: readonly Node[]; hosts: number; period?: string | undefined };
@@ -23,56 +20,50 @@ export function onHosts(names: readonly string[], all: number): string {
   return `, on ${names.length} of ${plural(all, "host")}${example}`;
 }
 
+function describe(
+  rule: RuleName,
+  it: Omit<Counts, "losing" | "stuck" | "queueing">,
+  [to, ...more]: string[] = [],
+): string {
+  const found = {
+    ...it,
+    rule,
+    result: "lost",
+    evidence: "count",
+    expected: it.offered,
+    sinceMs: 0,
+    forMs: 1000,
+  } as const;
+  return describeFinding({ ...found, details: { maybeLost: it.maybeLost ?? 0 } }, more.length === 0 ? to : undefined);
+}
+
 function dropAt(node: Node, context: Context): Finding {
-  const { shown, counts, dropped } = node;
-  const intent = intentOf(node, context, context.nodes);
-  const isTotal = dropped >= 1 && intent !== "declared";
+  const { shown, part, counts, dropped: share } = node;
+  const [offered, signal] = [shown.incoming || counts?.offered || 0, shown.signal as Signal];
+  const sum = { site: { kind: "processor", signal, id: shown.id }, offered, measured: offered * (1 - share) } as const;
+  const intent = intentOf(sum, part?.kept, leastDeclared(node, context, context.nodes));
+  const isTotal = share >= 1 && intent !== "declared";
   // A pipeline for rare items, such as errors, can be empty for a while beside one that delivers.
   const isSent = context.nodes.some(
-    ({ shown: it }) => it.kind === "exporter" && it.signal === shown.signal && it.outgoing !== 0,
+    ({ shown: it }) => it.kind === "exporter" && it.signal === signal && it.outgoing !== 0,
   );
-  const isLoss = isTotal && !isSent && (shown.incoming ?? 0) >= ENOUGH_RATE;
+  const doubt = isTotal || intent === "undeclared" ? "degraded" : "delivering";
+  const verdict = isTotal && !isSent && isEnough(sum) ? "losing" : doubt;
   const beyond = intent === "undeclared" ? ", which is far more than declared" : "";
-  return {
-    kind: "dropped",
-    intent,
-    verdict: isLoss ? "losing" : isTotal || intent === "undeclared" ? "degraded" : "delivering",
-    share: dropped,
-    message: `${shown.id} drops ${shareText(dropped)} of its ${shown.signal}${onHosts(counts?.losing ?? [], context.hosts)}${beyond}`,
-    error: null,
-  };
+  const message = describe("processor_drops", sum) + onHosts(counts?.losing ?? [], context.hosts) + beyond;
+  return { kind: "dropped", intent, verdict, share, message, error: null };
 }
 
 export function findingAt(node: Node, context: Context): Finding | null {
   const { shown, counts, dropped } = node;
-  const { kind, id, signal, addresses } = shown;
-  if (kind === "processor" && dropped > 0) return dropAt(node, context);
-  if (counts === undefined || kind === "processor") return null;
-  const [share, { error, losing, stuck }] = [lostShare(counts), counts];
-  const on = (names: readonly string[]): string => onHosts(names, context.hosts);
-  if (kind === "receiver" && share > 0)
-    return {
-      kind: "refused",
-      intent: "undeclared",
-      verdict: "degraded",
-      share,
-      error,
-      message: `${id} refuses ${shareText(share)} of its ${signal}${on(losing)}`,
-    };
-  const to = addresses.length === 1 ? ` to ${addresses.join()}` : "";
-  if (share >= LEAST_LOSS || (share > 0 && stuck.length === 0)) {
-    const amount = `${counts.mayLoseMore && share < 1 ? "at least " : ""}${shareText(share)}`;
-    const when = context.period === undefined ? "" : ` ${context.period}`;
-    return {
-      kind: "failed",
-      intent: "undeclared",
-      verdict: share >= LEAST_LOSS ? "losing" : "degraded",
-      share,
-      message: `${id} failed to send ${amount} of its ${signal}${to}${when}${on(losing)}`,
-      error,
-    };
-  }
-  if (stuck.length === 0) return null;
-  const message = `${id} ${counts.passed === 0 ? "cannot send" : "is behind with"} its ${signal}${to}, and queues them${on(stuck)}`;
-  return { kind: "queued", intent: "undeclared", verdict: "degraded", share: null, message, error };
+  if (shown.kind === "processor") return dropped > 0 ? dropAt(node, context) : null;
+  if (counts === undefined || counts.losing.length + counts.stuck.length === 0) return null;
+  const [share, { error = null, losing, stuck }] = [lostShare(counts), counts];
+  const found = { intent: "undeclared", verdict: "degraded", share, error } as const;
+  const text = (rule: RuleName, hosts: readonly string[], when?: string): string =>
+    describe(rule, counts, shown.addresses) + (when === undefined ? "" : ` ${when}`) + onHosts(hosts, context.hosts);
+  if (shown.kind === "receiver") return { ...found, kind: "refused", message: text("items_refused", losing) };
+  const failed = { ...found, kind: "failed", message: text("export_fails", losing, context.period) } as const;
+  if (isNotableLoss(counts)) return { ...failed, verdict: "losing" };
+  return stuck.length === 0 ? failed : { ...found, kind: "queued", share: null, message: text("queue_grows", stuck) };
 }

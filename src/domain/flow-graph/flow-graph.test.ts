@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { stringify } from "yaml";
-import { NO_BASELINE, type Baseline } from "../data-flow/gate/baseline.ts";
-import { startCheck, type FlowCheck } from "../data-flow/gate/flow-check.ts";
+import { startCheck, type FlowCheck, type GateFinding } from "../data-flow/gate/flow-check.ts";
 import { freezeFlowPolicy, type Allowance } from "../data-flow/gate/flow-policy.ts";
 import type { ExporterFlow, FlowSample } from "../data-flow/summary.ts";
 import { rolloutPolicySpec } from "../gitops/kinds/rollout-policy.ts";
@@ -12,9 +11,8 @@ import { measureSamples } from "./measures.ts";
 import { structureOf } from "./structure.ts";
 import { answerAfter } from "./answer.ts";
 import { currentCheck, fleetAnswer, isDown, isOutdated } from "./live.ts";
-import type { Accounts } from "../data-flow/gate/accounts/account.ts";
-import { dropKey } from "../data-flow/gate/accounts/processor-accounts.ts";
-import { troubleSince } from "./symptoms.ts";
+import { NO_AMOUNTS } from "../data-flow/finding.ts";
+import { troubleSince } from "../data-flow/rules/reports.ts";
 
 const PROCESSORS = {
   batch: {},
@@ -136,13 +134,20 @@ test("an address that the masked configuration hides is not shown", () => {
 
 describe("the gate's result", () => {
   const allowance: Allowance = { of: "delivery", signal: "logs", component: "otlp", drop: 0.5 };
-  const result = (check: Partial<FlowCheck>, baseline: Baseline = NO_BASELINE) => ({
+  const fell: GateFinding = {
+    ...NO_AMOUNTS,
+    site: { kind: "exporter", signal: "logs", id: "otlp" },
+    rule: "output_fell",
+    test: "window",
+    result: "lost",
+    evidence: "count",
+    action: "hold",
+    sinceMs: 0,
+    details: { processor: { id: "filter", share: 0.5 } },
+  };
+  const result = (check: Partial<FlowCheck>) => ({
     results: [
-      {
-        n: 7,
-        baseline,
-        check: { ...startCheck(undefined, undefined), stream: "out logs otlp", allowances: [allowance], ...check },
-      },
+      { n: 7, check: { ...startCheck(undefined, undefined), findings: [fell], allowances: [allowance], ...check } },
     ],
   });
   const half = [sample({ filter: 3_000 })];
@@ -154,7 +159,7 @@ describe("the gate's result", () => {
   });
   test("of an ended rollout gives way to a later declaration in Git", () => {
     const inGit = { ...policy, allowances: [allowance] };
-    const accounts = { sum: sample({}), faults: [{ key: dropKey("logs", "filter") }] } as Accounts;
+    const accounts = { sum: sample({}), faults: [{ key: "drop logs filter", says: "", allowances: [] }] };
     const ended = { ...(result({ state: "unconfirmed", accounts }).results[0] ?? expect.fail()), isRunning: false };
     expect([policy, inGit].map((it) => currentCheck(ended, half[0], it))).toEqual([ended.check, undefined]);
     // Without a processor to look at, the loss can be neither confirmed nor cleared.
@@ -174,14 +179,11 @@ describe("the gate's result", () => {
     ]);
   });
   test("stays at the exporter if the processor dropped as much before", () => {
-    const signals = [
-      { signal: "logs", processors: [{ id: "filter", dropped: { mean: 0.5, deviation: 0 } }] },
-    ] as Baseline["signals"];
-    const graph = draw(["filter"], half, result({ state: "regressed" }, { ...NO_BASELINE, signals }));
+    const graph = draw(["filter"], half, result({ state: "regressed", findings: [{ ...fell, details: {} }] }));
     expect(findings(graph)).toEqual(["losing", "filter dropped unknown", "otlp missing undeclared"]);
   });
   test("is the answer even if it concerns no drawn component, and a pass is never a loss", () => {
-    expect(findings(draw([], [sample({})], result({ state: "regressed", stream: "", allowances: [] })))).toEqual([
+    expect(findings(draw([], [sample({})], result({ state: "regressed", findings: [], allowances: [] })))).toEqual([
       "losing",
     ]);
     expect(draw([], [sample({}, { failed: 200 })], { hasPassed: true }).answer.verdict).toBe("degraded");
@@ -323,7 +325,7 @@ test.each([
 test("a doubt about more data is no risk of a loss, and hides no failure", () => {
   const allowances: Allowance[] = [{ of: "growth", signal: "logs", component: "otlp", drop: 1 }];
   const check: FlowCheck = { ...startCheck(undefined, undefined), state: "unconfirmed", allowances };
-  const results = [{ n: 1, check, baseline: null }];
+  const results = [{ n: 1, check }];
   expect(findings(draw([], [sample({})], { results }))).toEqual(["growing", "otlp grown unknown"]);
   const failing = draw([], [sample({}, { sent: 0, failed: 6_000 })], { results });
   expect([findings(failing), failing.answer.rollout]).toEqual([["losing", "otlp failed undeclared"], undefined]);

@@ -1,6 +1,7 @@
 /** How fleets feed each other and the backends. */
 import type { FleetFlowGraphs, FlowMap, GraphComponent } from "../api-schemas/flow-graph.ts";
-import { isLocalExporter, sumOf } from "../data-flow/gate/totals.ts";
+import { sumOf } from "../data-flow/ledger.ts";
+import { isLocalExporter } from "../data-flow/components.ts";
 import { byVerdict } from "./answer.ts";
 
 export type MapHost = { hostName: string; ips: readonly string[]; namespace: string | null };

@@ -5,12 +5,13 @@
 import { rowOf } from "../collector/id.ts";
 import type { FlowGraph, GraphComponent } from "../api-schemas/flow-graph.ts";
 import { selects } from "../data-flow/components.ts";
-import { sumOf } from "../data-flow/gate/totals.ts";
-import { NOTABLE_FILL } from "../data-flow/summary.ts";
+import { sumOf } from "../data-flow/ledger.ts";
+import { lostShare, siteKey } from "../data-flow/finding.ts";
+import { fallsShort } from "../data-flow/rules/groups.ts";
 import type { Pipeline } from "../fleet-view/pipelines.ts";
-import { lostShare, siteKey, type Counts, type Measures } from "./measures.ts";
+import type { Counts, Measures } from "./measures.ts";
 import { findPart, type Kind, type Part, type Structure } from "./structure.ts";
-import type { CountedKind } from "./symptoms.ts";
+import type { CountedKind } from "../data-flow/rules/reports.ts";
 
 /** `dropped`: the share of its items that a processor does not pass on. `feeds`: the exporters that its data reaches. */
 export type Node = {
@@ -25,8 +26,6 @@ type Rate = number | null;
 
 /** IDs come from hosts, so their number can grow with the fleet. */
 const MOST_UNDRAWN = 20;
-/** An exporter's count lags behind a receiver's, so a smaller difference is no drop. */
-const LEAST_INFERRED_DROP = 0.2;
 
 export const buildGraph = (structure: Structure, measures: Measures): Graph => new Builder(structure, measures).build();
 
@@ -54,22 +53,20 @@ class Builder {
     for (const pipeline of this.structure.pipelines) this.outputOf(pipeline);
     const drawn = new Set(Array.from(this.nodes.values(), ({ counts }) => counts));
     const undrawn = [...this.measures.counts.values()].filter(
-      (it) => !drawn.has(it) && it.passed + it.lost + it.stuck.length > 0,
+      (it) => !drawn.has(it) && it.offered + it.stuck.length > 0,
     );
-    for (const { kind, signal, id } of undrawn
-      .toSorted((a, b) => b.lost + b.stuck.length - a.lost - a.stuck.length)
+    for (const { site } of undrawn
+      .toSorted((a, b) => b.losing.length + b.stuck.length - a.losing.length - a.stuck.length)
       .slice(0, MOST_UNDRAWN))
-      this.addNode(kind, id, { id: "", signal });
+      this.addNode(site.kind, site.id, { id: "", signal: site.signal });
     // An exporter does not count what enters its queue.
     for (const node of this.nodes.values()) {
       const { shown, counts } = node;
       if (counts === undefined || counts.stuck.length + counts.queueing.length === 0) continue;
       const inputs = this.graph.edges.flatMap(({ to, rate }) => (to === shown.key ? [rate] : []));
       shown.incoming = inputs.length === 0 ? null : total(inputs);
-      // One slow host among many hardly changes the sums.
-      const ofOneHost = (shown.incoming ?? 0) / this.measures.hosts;
-      const backlog = (shown.incoming ?? 0) - counts.passed - counts.lost;
-      if (counts.stuck.length === 0 && backlog > LEAST_INFERRED_DROP * ofOneHost * counts.queueing.length)
+      const handled = { offered: shown.incoming ?? 0, measured: counts.offered };
+      if (counts.stuck.length === 0 && fallsShort(handled, counts.queueing.length / this.measures.hosts))
         node.counts = { ...counts, stuck: counts.queueing };
     }
     return { ...this.graph, nodes: [...this.nodes.values()] };
@@ -91,7 +88,7 @@ class Builder {
     const part = findPart(this.structure, kind, id);
     const counts = kind === "connector" ? undefined : this.measures.counts.get(siteKey({ kind, signal, id }));
     const isCounted = counts !== undefined ? !counts.isRelative : this.measures.isComplete && isShared;
-    const { passed = 0, lost = 0, queueFill = null } = counts ?? {};
+    const { offered = 0, measured = 0, queueFill = null } = counts ?? {};
     const shown: GraphComponent = {
       key,
       kind,
@@ -100,15 +97,15 @@ class Builder {
       pipeline: isShared || pipeline === "" ? null : pipeline,
       pipelines: kind === "connector" ? [pipeline] : this.usersOf(kind, id, signal).map((it) => it.id),
       addresses: part?.addresses ?? [],
-      incoming: isCounted ? passed + lost : null,
-      outgoing: isCounted ? passed : null,
+      incoming: isCounted ? offered : null,
+      outgoing: isCounted ? measured : null,
       queueFill,
       finding: null,
       note: part?.blind ?? null,
       edit: null,
       lines: part?.lines ?? null,
     };
-    const dropped = kind === "processor" && part?.isCountable !== false ? lostShare({ passed, lost }) : 0;
+    const dropped = kind === "processor" && part?.isCountable !== false ? lostShare({ offered, measured }) : 0;
     const node = { shown, part, counts, dropped, feeds: kind === "exporter" ? [key] : [] };
     this.nodes.set(key, node);
     return node;
@@ -183,7 +180,7 @@ class Builder {
 
 /** True if the exporter's count is what its only pipeline gives it. */
 const isOwnTotal = ({ shown, counts }: Node): boolean =>
-  shown.pipelines.length === 1 && (counts?.stuck.length ?? 0) === 0 && (shown.queueFill ?? 0) < NOTABLE_FILL;
+  shown.pipelines.length === 1 && (counts?.stuck.length ?? 0) === 0 && (counts?.queueing.length ?? 0) === 0;
 
 /** Completes the processor's rates, and returns the rate that it passes on in this pipeline. */
 function passThrough(node: Node, input: Rate, after: Rate): Rate {
@@ -192,7 +189,7 @@ function passThrough(node: Node, input: Rate, after: Rate): Rate {
     [shown.incoming, shown.outgoing] = [input, input * (1 - node.dropped)];
   if (counts === undefined && selects(shown.id)) {
     if (input === null || after === null) return input === 0 ? 0 : null;
-    if (after < (1 - LEAST_INFERRED_DROP) * input)
+    if (fallsShort({ offered: input, measured: after }))
       [node.dropped, shown.incoming, shown.outgoing] = [1 - after / input, input, after];
   }
   if (shown.pipelines.length === 1 && shown.outgoing !== null && node.part?.isCountable !== false)

@@ -1,14 +1,15 @@
 /** Choices for the flow graphs that show the present. */
 import type { FleetFlowGraphs, FlowAnswer, FlowGraph, GraphComponent } from "../api-schemas/flow-graph.ts";
-import { incidentAdvice, incidentText } from "../data-flow/delivery/incident.ts";
-import { dropKey } from "../data-flow/gate/accounts/processor-accounts.ts";
-import type { FlowCheck } from "../data-flow/gate/flow-check.ts";
-import { sumOf } from "../data-flow/gate/totals.ts";
+import { incidentAdvice, incidentText } from "../data-flow/describe/delivery.ts";
+import { siteKey } from "../data-flow/finding.ts";
+import { findingsOf } from "../data-flow/gate/released-checks.ts";
+import { isStop, type FlowCheck } from "../data-flow/gate/flow-check.ts";
+import { sumOf } from "../data-flow/ledger.ts";
 import { allowanceFor, type Allowance, type FlowPolicy } from "../data-flow/gate/flow-policy.ts";
 import type { FlowSample, LatestFlow } from "../data-flow/summary.ts";
 import { plural } from "../plural.ts";
 import { answerOf, isAtRisk, isTrouble, quietAnswer } from "./answer.ts";
-import { dropsItems, isQueueStuck, type Site } from "./symptoms.ts";
+import { blocked, findInReport } from "../data-flow/rules/reports.ts";
 
 type Candidate = { host: string; config: string | null; sample: FlowSample | undefined; isDown: boolean };
 
@@ -16,17 +17,12 @@ type Candidate = { host: string; config: string | null; sample: FlowSample | und
 function weightOf({ config, sample, ...host }: Candidate): number {
   if (host.isDown && config !== null) return 4_500;
   if (sample === undefined) return config === null ? -2 : -1;
-  const { receivers, processors, exporters, windowMs } = sample;
-  const isFailing = exporters.some((it) => it.failed > 0 || isQueueStuck(it, windowMs));
-  const isLosing =
-    receivers.some(({ refused }) => refused > 0) || processors.some((it) => it.incoming > 0 && it.outgoing === 0);
+  const found = findInReport(sample);
+  const hasTrouble = (kind: string): boolean =>
+    found.some(({ site, result }) => site.kind === kind && (result === "lost" || result === "delayed"));
+  const isLosing = hasTrouble("receiver") || blocked(found, "processor").length > 0;
   return (
-    4_000 * Number(config !== null) +
-    2_000 * Number(isFailing) +
-    1_000 * Number(isLosing) +
-    receivers.length +
-    processors.length +
-    exporters.length
+    4_000 * Number(config !== null) + 2_000 * Number(hasTrouble("exporter")) + 1_000 * Number(isLosing) + found.length
   );
 }
 
@@ -57,9 +53,11 @@ export function currentCheck(
   };
   if (check.state === "backend" || (check.allowances.length > 0 && check.allowances.every(isDeclared)))
     return undefined;
-  const faults = new Set(check.accounts?.faults.map(({ key }) => key));
-  const named = sample?.processors.filter((it) => faults.has(dropKey(it.signal, it.id))) ?? [];
-  if (named.length > 0) return named.some(dropsItems) ? check : undefined;
+  const drops = findingsOf(check).flatMap((it) =>
+    isStop(it) && it.rule === "processor_drops" ? siteKey(it.site) : [],
+  );
+  const named = (sample ? findInReport(sample) : []).filter((it) => drops.includes(siteKey(it.site)) && it.offered > 0);
+  if (named.length > 0) return named.some(({ result }) => result === "lost") ? check : undefined;
   return { ...check, state: "unconfirmed", cause: undefined };
 }
 
@@ -86,11 +84,6 @@ export const isDown = (it: Presence, latest: LatestFlow | undefined): boolean =>
   latest.unavailable === "unreachable" &&
   !it.isUpdating &&
   (it.wasMeasured || !(it.isConnected && it.isHealthy));
-
-export function siteOf(components: readonly GraphComponent[], key: string | null): Site | undefined {
-  const { kind, signal = "", id = "" } = components.find((it) => it.key === key) ?? {};
-  return kind === undefined || kind === "connector" ? undefined : { kind, signal, id };
-}
 
 type Incident = { fleet: string; losses: Parameters<typeof incidentText>[0]; since: Date; rollout: number | null };
 

@@ -1,55 +1,31 @@
-/** What a group of hosts has counted at each component, in items per second. */
+/** The findings of a group of hosts, added up for each component. Amounts are items per second. */
+import { siteKey, type Details } from "../data-flow/finding.ts";
 import type { Baseline } from "../data-flow/gate/baseline.ts";
-import { NOTABLE_FILL, perSecond, type FlowSample } from "../data-flow/summary.ts";
-import { dropsItems, fillOf, isQueueStuck, type CountedKind, type Site } from "./symptoms.ts";
+import { findInReport, type Reported } from "../data-flow/rules/reports.ts";
+import { perSecond, type FlowSample } from "../data-flow/summary.ts";
 
-export type Counts = Site & {
-  passed: number;
-  /** Refused by a receiver, dropped by a processor, or failed by an exporter. */
-  lost: number;
-  /** Only the ratio of `passed` and `lost` is known. */
-  isRelative: boolean;
-  queueFill: number | null;
-  error: string | null;
-  /** The log shows rejections that `lost` may not include. */
-  mayLoseMore: boolean;
-  /** The hosts that lose items there, whose queue is stuck, and whose queue has a notable fill. A name can be empty. */
-  losing: string[];
-  stuck: string[];
-  queueing: string[];
-};
+type Added = Pick<Reported, "site" | "offered" | "measured">;
+export type Counts = Added &
+  Pick<Details, "queueFill" | "error" | "maybeLost"> & {
+    /** Only the ratio of the amounts is known. */
+    isRelative?: true;
+    /** The hosts that lose items there, whose queue is stuck, and whose queue may be. A name can be empty. */
+    losing: string[];
+    stuck: string[];
+    queueing: string[];
+  };
 /** `isComplete`: a receiver or exporter without counts has moved nothing. `windowMs`: the longest of any host. */
 export type Measures = { hosts: number; isComplete: boolean; windowMs: number; counts: Map<string, Counts> };
 
-export const siteKey = ({ kind, signal, id }: Site): string => `${kind} ${signal} ${id}`;
-
-function add(
-  counts: Measures["counts"],
-  kind: CountedKind,
-  { signal, id }: Omit<Site, "kind">,
-  passed: number,
-  lost: number,
-  host = "",
-): Counts {
-  const key = siteKey({ kind, signal, id });
-  const sum = counts.get(key) ?? {
-    kind,
-    signal,
-    id,
-    passed: 0,
-    lost: 0,
-    isRelative: false,
-    queueFill: null,
-    error: null,
-    mayLoseMore: false,
-    losing: [],
-    stuck: [],
-    queueing: [],
-  };
-  sum.passed += passed;
-  sum.lost += lost;
-  if (lost > 0) sum.losing.push(host);
-  counts.set(key, sum);
+function add(counts: Measures["counts"], { site, offered, measured }: Added, details: Details = {}, host = ""): Counts {
+  const sum = counts.get(siteKey(site)) ?? { site, offered: 0, measured: 0, losing: [], stuck: [], queueing: [] };
+  sum.offered += offered;
+  sum.measured += measured;
+  sum.error ??= details.error;
+  sum.maybeLost ||= details.maybeLost ?? 0;
+  if (details.queueFill !== undefined) sum.queueFill = Math.max(sum.queueFill ?? 0, details.queueFill);
+  if (offered > measured) sum.losing.push(host);
+  counts.set(siteKey(site), sum);
   return sum;
 }
 
@@ -58,48 +34,28 @@ export type HostSample = FlowSample & { hostName?: string };
 /** `samples` has one sample of each host. */
 export function measureSamples(samples: readonly HostSample[]): Measures {
   const counts = new Map<string, Counts>();
-  for (const { windowMs, receivers, processors, exporters, hostName: host = "" } of samples) {
-    const rate = (count: number): number => perSecond(count, windowMs);
-    for (const it of receivers) add(counts, "receiver", it, rate(it.accepted), rate(it.refused), host);
-    for (const it of processors)
-      add(counts, "processor", it, rate(it.outgoing), dropsItems(it) ? rate(it.incoming - it.outgoing) : 0, host);
-    for (const it of exporters) {
-      const sum = add(counts, "exporter", it, rate(it.sent), rate(it.failed), host);
-      if (it.queueCapacity > 0) sum.queueFill = Math.max(sum.queueFill ?? 0, fillOf(it));
-      sum.error ??= it.error ?? null;
-      sum.mayLoseMore ||= (it.maybeRejected ?? 0) > 0;
-      if (isQueueStuck(it, windowMs)) sum.stuck.push(host);
-      if (fillOf(it) >= NOTABLE_FILL && it.queueSize > 1) sum.queueing.push(host);
+  for (const sample of samples)
+    for (const { site, offered, measured, forMs, details, delay } of findInReport(sample)) {
+      const rates = { site, offered: perSecond(offered, forMs), measured: perSecond(measured, forMs) };
+      const { stuck, queueing } = add(counts, rates, details, sample.hostName);
+      if (delay === "stuck") stuck.push(sample.hostName ?? "");
+      if (delay === "possible" && measured > 0) queueing.push(sample.hostName ?? "");
     }
-  }
-  return {
-    hosts: samples.length,
-    isComplete: samples.length > 0,
-    windowMs: samples.reduce((ms, it) => Math.max(ms, it.windowMs), 0),
-    counts,
-  };
+  const windowMs = samples.reduce((ms, it) => Math.max(ms, it.windowMs), 0);
+  return { hosts: samples.length, isComplete: samples.length > 0, windowMs, counts };
 }
 
 /** The figures with which the gate compares. A baseline leaves out components with too little traffic. */
 export function measureBaselines(baselines: readonly Baseline[]): Measures {
   const counts = new Map<string, Counts>();
   for (const { signal, rate, receivers = [], processors = [], exporters } of baselines.flatMap((it) => it.signals)) {
-    for (const it of receivers) add(counts, "receiver", { signal, id: it.id }, it.rate, 0);
+    const at = (kind: Added["site"]["kind"], id: string, measured: number, lost = 0, fill?: number | null): Counts =>
+      add(counts, { site: { kind, signal, id }, offered: measured + lost, measured }, { queueFill: fill ?? undefined });
+    for (const it of receivers) at("receiver", it.id, it.rate);
     for (const { id, dropped } of processors)
-      add(counts, "processor", { signal, id }, rate * (1 - dropped.mean), rate * Math.max(0, dropped.mean)).isRelative =
-        true;
-    for (const { id, sentRate, failedShare, fill } of exporters) {
-      const sum = add(counts, "exporter", { signal, id }, sentRate, failedShare * rate);
-      if (fill !== null) sum.queueFill = Math.max(sum.queueFill ?? 0, fill);
-    }
+      at("processor", id, rate * (1 - dropped.mean), rate * dropped.mean).isRelative = true;
+    for (const it of exporters) at("exporter", it.id, it.sentRate, it.failedShare * rate, it.fill);
   }
-  return {
-    hosts: baselines.filter(({ ms }) => ms > 0).length,
-    isComplete: false,
-    windowMs: baselines.reduce((ms, it) => Math.max(ms, it.ms), 0),
-    counts,
-  };
+  const windowMs = baselines.reduce((ms, it) => Math.max(ms, it.ms), 0);
+  return { hosts: baselines.filter(({ ms }) => ms > 0).length, isComplete: false, windowMs, counts };
 }
-
-export const lostShare = ({ passed, lost }: Pick<Counts, "passed" | "lost">): number =>
-  lost === 0 ? 0 : lost / (passed + lost);

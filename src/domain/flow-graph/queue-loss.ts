@@ -2,8 +2,9 @@
  * What a restart has lost from the exporters' queues in memory. A collector counts nothing once it has stopped, and
  * measures most queues in requests, so the number is an estimate from its last reports.
  */
-import { hasQueuedData, IN_FLIGHT } from "../data-flow/gate/await-queue.ts";
-import { sumOf } from "../data-flow/gate/totals.ts";
+import { siteKey } from "../data-flow/finding.ts";
+import { exceedsInFlight, hasQueuedData, isStalled, queueState } from "../data-flow/queue.ts";
+import { sumOf } from "../data-flow/ledger.ts";
 import {
   collectorStartMs,
   FLOW_TIMING,
@@ -16,7 +17,7 @@ import { printableName } from "../explain/describe-headline.ts";
 import { instantText } from "../explain/explain-time.ts";
 import { listText, plural } from "../plural.ts";
 import { buildGraph } from "./graph.ts";
-import { measureSamples, siteKey } from "./measures.ts";
+import { measureSamples } from "./measures.ts";
 import type { Structure } from "./structure.ts";
 
 /** `items` is null if the reports do not show how large a request is. Stored as JSON. */
@@ -55,14 +56,13 @@ function lostQueue(exporter: ExporterFlow, restart: Restart): LostQueue | undefi
   const startMs = collectorStartMs(after);
   const stopMs = restart.stopMs ?? Math.max(last.atMs, startMs - GRACE_MS);
   const wasKilled = startMs - stopMs >= 0.9 * GRACE_MS;
-  const isStalled = exporter.sent === 0;
-  if (isStalled && !hasLasted(exporter, before, output?.flushMs ?? 0)) return undefined;
+  if (isStalled(exporter) && !hasLasted(exporter, before, output?.flushMs ?? 0)) return undefined;
   // A collector whose exports succeed exits early only with an empty queue.
-  if (!isStalled && !wasKilled && exporter.failed === 0 && exporter.error === undefined) return undefined;
+  if (!isStalled(exporter) && !wasKilled && exporter.failed === 0 && exporter.error === undefined) return undefined;
   const items = itemsLeft(exporter, last, { ...restart, stopMs });
   if (items !== null && items <= 0) return undefined;
   const next = find(after.exporters, exporter);
-  const isStillStalled = next !== undefined && next.sent === 0 && next.queueSize + next.failed > 0;
+  const isStillStalled = next !== undefined && next.sent === 0 && queueState(next) !== "idle";
   const isSeen = stopMs - last.atMs <= RECENT_MS || isStillStalled || (wasKilled && restart.stopMs !== null);
   // A configuration that the server does not know may have a persistent queue.
   return { exporter: exporter.id, signal: exporter.signal, items, isCertain: isSeen && output !== undefined };
@@ -73,13 +73,13 @@ function hasLasted(exporter: ExporterFlow, samples: readonly FlowSample[], flush
   if (exporter.failed > 0 || exporter.error !== undefined) return true;
   const clear = samples.findLastIndex(({ exporters }) => {
     const it = find(exporters, exporter);
-    return it === undefined || it.sent > 0 || it.queueSize === 0;
+    return it === undefined || !isStalled(it);
   });
   // A few requests may have been queued at the very end of the first window.
-  const stalled = samples.slice(clear + (flushMs === 0 && exporter.queueSize > IN_FLIGHT ? 1 : 2));
+  const stalled = samples.slice(clear + (flushMs === 0 && exceedsInFlight(exporter) ? 1 : 2));
   return (
     stalled.length > 0 &&
-    sumOf(stalled, (it) => it.windowMs) >= flushMs + (exporter.queueSize > IN_FLIGHT ? 0 : FLOW_TIMING.inFlightMs)
+    sumOf(stalled, (it) => it.windowMs) >= flushMs + (exceedsInFlight(exporter) ? 0 : FLOW_TIMING.inFlightMs)
   );
 }
 

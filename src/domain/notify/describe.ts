@@ -1,7 +1,8 @@
 /** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
 import { printableName } from "../explain/describe-headline.ts";
 import { markInvisible } from "../text/unshown.ts";
-import { incidentAdvice, lossesText, RECOVERY_MINUTES, stoppedVerb } from "../data-flow/delivery/incident.ts";
+import { RECOVERY_MINUTES } from "../data-flow/delivery/incident.ts";
+import { incidentAdvice, lossesText, stoppedVerb } from "../data-flow/describe/delivery.ts";
 import { describeForecast } from "../data-flow/gate/forecasts.ts";
 import { summarizeWaveFlow } from "../data-flow/gate/wave-flow.ts";
 import { oneOf } from "../explain/advise-controls.ts";

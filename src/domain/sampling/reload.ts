@@ -1,27 +1,21 @@
 /** When a reload of the collector would lose or repeat more than a moment's data. */
 import { lineReadingOf } from "../data-flow/components.ts";
 import { topologyOf } from "../data-flow/topology.ts";
+import { isEmpty, keepsUp } from "../data-flow/queue.ts";
 import { valueAt } from "../value-at.ts";
 
-export type Queue = { id: string; signal: string; sent: number; queueSize: number; queueCapacity: number };
+export type Queue = Parameters<typeof keepsUp>[0][number] & { id: string; signal: string };
 
 /** `isEmpty`: each queue was empty at some time. `waiting`: the exporters that hold data and have not kept up. */
 export type QueueState = { isEmpty: boolean; waiting: string[] };
 
-/** By default, an exporter has this many requests in flight, which count as queued. */
-const IN_FLIGHT = 10;
-
 /** A reload loses what a queue in memory cannot send at once. `retrying`: the exporters that may have failed lately. */
 export function queueStateOf(readings: readonly (readonly Queue[])[], retrying: readonly string[] = []): QueueState {
   const streams = [...Map.groupBy(readings.flat(), ({ id, signal }) => `${id} ${signal}`).values()];
-  const filled = streams.filter((all) => all.every(({ queueSize }) => queueSize > 0));
-  const keepsUp = (all: readonly Queue[]): boolean =>
-    all.some((it, at) => it.sent > (all[at - 1]?.sent ?? it.sent) && it.queueSize <= (all[at - 1]?.queueSize ?? 0));
+  const filled = streams.filter((all) => !all.some(isEmpty));
   // A reload closes the receivers until the queue is empty.
-  const isShort = (all: readonly Queue[]): boolean =>
-    all.some((it) => it.queueSize <= Math.max(IN_FLIGHT, it.queueCapacity / 100));
   const waiting = filled.flatMap((all) =>
-    keepsUp(all) && isShort(all) && !retrying.includes(all[0]?.id ?? "") ? [] : (all[0]?.id ?? []),
+    keepsUp(all) && !retrying.includes(all[0]?.id ?? "") ? [] : (all[0]?.id ?? []),
   );
   return { isEmpty: filled.length === 0, waiting: [...new Set(waiting)] };
 }

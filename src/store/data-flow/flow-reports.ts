@@ -1,11 +1,12 @@
 /** Each host's latest flow report and its ring of samples. `host` is always the collector's UID. */
-import { hasTraffic, SILENCE, type Quiet } from "../../domain/data-flow/delivery/host-silence.ts";
+import { SILENCE, type Quiet } from "../../domain/data-flow/delivery/host-silence.ts";
 import type { FleetSample } from "../../domain/data-flow/delivery/minute-sums.ts";
-import { hasQueuedData, isBehind } from "../../domain/data-flow/gate/await-queue.ts";
+import { sumOf } from "../../domain/data-flow/ledger.ts";
+import { hasQueuedData, queueState } from "../../domain/data-flow/queue.ts";
+import { deliveryOf, findInReport, hasTraffic, type Reported } from "../../domain/data-flow/rules/reports.ts";
 import { OUTCOMES, signalRates } from "../../domain/data-flow/rates.ts";
 import { trafficKeys } from "../../domain/data-flow/streams.ts";
 import {
-  deliveryOf,
   FLOW_TIMING,
   HISTORY_SAMPLES,
   perSecond,
@@ -94,6 +95,7 @@ type Notable = Pick<FleetSample, "active"> & {
 type Stored = { fleets: (string | null)[]; notable: Notable[] };
 
 async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Stored> {
+  const found = reports.map(({ report }) => findInReport(report));
   const { rows } = await db.query<Stored>(
     `with received as (
        select * from unnest($1::uuid[], $2::float8[], $3::text[], $4::text[], $5::text[], $6::jsonb[], $7::float8[], $8::float8[], $9::boolean[], $10::boolean[])
@@ -136,13 +138,13 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
       reports.map(({ atMs }) => atMs),
       reports.map(({ report }) => encodeReport(report)),
       reports.map(({ report }) => ratesOf(report)),
-      reports.map(({ report }) => deliveryOf(report)),
+      found.map(deliveryOf),
       reports.map(({ report, atMs }) =>
         jsonb(Object.fromEntries(trafficKeys(report).map((key) => [key, Math.floor(atMs / 1000)]))),
       ),
-      reports.map(({ report }) => acceptedRate(report)),
-      reports.map(({ report }) => ("unavailable" in report || hasTraffic(report) ? 0 : report.windowMs)),
-      reports.map(({ report }) => "exporters" in report && report.exporters.some(isBehind)),
+      found.map(acceptedRate),
+      reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
+      reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind")),
       reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData)),
     ],
   );
@@ -150,13 +152,8 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
 }
 
 /** Items accepted per second. Null if the report shows no traffic. */
-function acceptedRate(report: FlowReport): number | null {
-  if ("unavailable" in report || !hasTraffic(report)) return null;
-  return perSecond(
-    report.receivers.reduce((sum, { accepted }) => sum + accepted, 0),
-    report.windowMs,
-  );
-}
+const acceptedRate = (found: readonly Reported[]): number | null =>
+  hasTraffic(found) ? sumOf(found, (it) => (it.site.kind === "receiver" ? perSecond(it.measured, it.forMs) : 0)) : null;
 
 /** The elements of the column `rates`, which lets SQL add up a fleet without decoding its reports. */
 export const RATE_COLUMNS = SIGNALS.flatMap((signal) => OUTCOMES.map((outcome) => ({ signal, outcome })));

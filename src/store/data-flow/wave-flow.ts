@@ -124,12 +124,13 @@ export async function readWaveFlows(
     wave: number;
     state: FlowState;
     count: number;
+    remarked: number;
     finding: string | null;
     error: string | null;
     returnsMs: number | null;
   }>(
-    `select x.wave, x.state, x.count, x."returnsMs", t.host_name || ': ' || (f.status->>'says') as finding, f.status->>'error' as error
-       from (select c.wave, ${SHOWN_STATE} as state, count(*)::int as count,
+    `select x.wave, x.state, x.count, x.remarked, x."returnsMs", t.host_name || ': ' || (f.status->>'says') as finding, f.status->>'error' as error
+       from (select c.wave, ${SHOWN_STATE} as state, count(*)::int as count, count(*) filter (where c.status->>'says' <> '')::int as remarked,
                  min(c.host::text) filter (where c.status->>'says' <> '') as host,
                     min((c.status->>'returnsMs')::float8) filter (where c.due_at is not null) as "returnsMs"
                from flow_checks c join waves w on (w.fleet, w.n, w.k) = (c.fleet, c.n, c.wave)
@@ -148,7 +149,9 @@ export async function readWaveFlows(
     const rowOf = (state: FlowState) => rows.find((row) => row.state === state);
     const notable = NOTABLE.map(rowOf).find((row) => row?.finding != null);
     const returnsMs = holds?.data_flow === undefined || ending != null ? null : rowOf("unconfirmed")?.returnsMs;
+    const partlyUnknown = rowOf("passed")?.remarked ?? 0;
     flows.set(k, {
+      ...(partlyUnknown > 0 && { partlyUnknown }),
       ...(returnsMs != null && { returnsAt: new Date(returnsMs).toISOString() }),
       counts: Object.fromEntries(FLOW_STATES.map((state) => [state, rowOf(state)?.count ?? 0])) as WaveFlow["counts"],
       updated: updated.get(k) ?? null,

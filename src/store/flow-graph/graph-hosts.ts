@@ -54,7 +54,6 @@ export type OpenResult = {
   n: number;
   host: string;
   check: FlowCheck;
-  baseline: Baseline | null;
   isRunning: boolean;
 };
 
@@ -63,7 +62,7 @@ const MOST_RESULTS = 200;
 /** The gate's results for hosts that still run the change, in rollouts that have not succeeded. */
 export async function readOpenResults(db: Db, fleets: readonly string[]): Promise<OpenResult[]> {
   const { rows } = await db.query<OpenResult>(
-    `select f.fleet, f.n, f.host, f.status as check, f.baseline, r.finished_at is null as "isRunning"
+    `select f.fleet, f.n, f.host, f.status as check, r.finished_at is null as "isRunning"
        from rollouts r join flow_checks f using (fleet, n) join targets t using (fleet, n, host) ${CURRENT_ATTEMPT}
       where r.fleet = any($1::text[]) and r.state <> 'succeeded' and f.state in ('regressed', 'unconfirmed', 'backend')
         and a.direction = 'forward' and a.phase in ('health_wait', 'succeeded')

@@ -4,10 +4,10 @@ import type { FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
 import { HISTORY_SAMPLES } from "../../domain/data-flow/summary.ts";
 import { answerOf, byVerdict, isTrouble } from "../../domain/flow-graph/answer.ts";
 import { drawFlow } from "../../domain/flow-graph/draw.ts";
-import { chooseExample, currentCheck, fleetAnswer, isDown, siteOf } from "../../domain/flow-graph/live.ts";
+import { chooseExample, currentCheck, fleetAnswer, isDown } from "../../domain/flow-graph/live.ts";
 import { measureSamples } from "../../domain/flow-graph/measures.ts";
 import { withAddressesOf } from "../../domain/flow-graph/structure.ts";
-import { troubleSince } from "../../domain/flow-graph/symptoms.ts";
+import { troubleSince } from "../../domain/data-flow/rules/reports.ts";
 import { readFlowSamples } from "../data-flow/flow-reports.ts";
 import { currentSample } from "../data-flow/flow-views.ts";
 import type { Pool } from "../database.ts";
@@ -65,7 +65,8 @@ export async function drawHosts(
   const samples = reporting.flatMap(({ sample, hostName }) => (sample === undefined ? [] : { ...sample, hostName }));
   const measures = measureSamples(samples);
   const hasDrop =
-    example.fleet !== null && [...measures.counts.values()].some(({ kind, lost }) => kind === "processor" && lost > 0);
+    example.fleet !== null &&
+    [...measures.counts.values()].some(({ site, losing }) => site.kind === "processor" && losing.length > 0);
   const newestMs = samples.reduce((ms, { atMs }) => Math.max(ms, atMs), 0);
   const graph = drawFlow({
     structure: withAddressesOf(await structureOf(example.config), others),
@@ -93,7 +94,7 @@ async function withStart(
   isExampleDown: boolean,
 ): Promise<FlowAnswer> {
   if (!isTrouble(answer)) return answer;
-  const site = siteOf(components, answer.component);
+  const site = components.find(({ key }) => key === answer.component);
   const samples = (await readFlowSamples(pool, [example.uid], 0)).get(example.uid) ?? [];
   const seen = site && troubleSince(samples, site);
   const silentMs = isExampleDown && site === undefined ? samples.at(-1)?.atMs : undefined;

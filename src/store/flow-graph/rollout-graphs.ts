@@ -48,7 +48,7 @@ export async function drawRollout(pool: Pool, { fleet, n, finishedAt }: Rollout)
     changes,
     // The gate's own figures keep the declarations that it checked them against.
     inGit: counted.length > 0 ? undefined : (await readDeclarations(pool)).get(fleet),
-    results: found.flatMap(({ check, baseline }) => (check === null ? [] : { n, check, baseline })),
+    results: found.flatMap(({ check }) => (check === null ? [] : { n, check })),
     hasPassed: counted.length > 0 && counted.every(({ check }) => check?.state === "passed"),
   });
   const [old, next] = [

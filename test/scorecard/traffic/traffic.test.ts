@@ -28,7 +28,7 @@ test.each([
 });
 
 test("a gate that passes everything misses the goals for harm", () => {
-  const verdict = { outcome: "passed", isStopped: false, stopMs: null, says: "" } as const;
+  const verdict = { outcome: "passed", isStopped: false, stopMs: null, says: "", rule: "" } as const;
   const goals = goalsOf(CHANGES.map((change) => ({ kind: "made", change, verdict })));
   expect(goals.filter(({ isMet }) => !isMet).map(({ most }) => most)).toEqual([0, 0, 0.2, 0.1]);
 });

@@ -2,7 +2,8 @@
 import { FLOW_TIMING, HISTORY_SAMPLES, type FlowSample } from "../../../src/domain/data-flow/summary.ts";
 import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
 import { baselineOf, type Baseline } from "../../../src/domain/data-flow/gate/baseline.ts";
-import { checkHost, lookbackMs } from "../../../src/domain/data-flow/gate/check-host.ts";
+import { checkHost } from "../../../src/domain/data-flow/gate/check-host.ts";
+import { lookbackMs } from "../../../src/domain/data-flow/gate/timing.ts";
 import type { ComparisonSamples } from "../../../src/domain/data-flow/gate/comparison-hosts.ts";
 import { UNKNOWN_CHANGE } from "../../../src/domain/data-flow/gate/flow-change.ts";
 import { isUndecided, startCheck, type FlowCheck } from "../../../src/domain/data-flow/gate/flow-check.ts";

@@ -6,7 +6,7 @@ import { isUnconfigured } from "../../../domain/agents/unconfigured.ts";
 import { HOST_PROGRAMS, versionNotice } from "../../../domain/agents/host-programs.ts";
 import { maskSpec } from "../../../domain/gitops/mask-spec.ts";
 import { BRAND } from "../../../domain/brand.ts";
-import { silenceText } from "../../../domain/data-flow/delivery/host-silence.ts";
+import { silenceText } from "../../../domain/data-flow/describe/delivery.ts";
 import { logAccessOf } from "../../../domain/agents/log-access.ts";
 import { failure } from "../../../domain/errors.ts";
 import * as schemas from "../../../domain/api-schemas/agent.ts";

@@ -1,6 +1,4 @@
 /** Whether a host without traffic has stopped receiving, or is only idle. */
-import { instantText, lengthText } from "../../explain/explain-time.ts";
-import type { FlowReport } from "../summary.ts";
 import { receivedRate, type Period } from "./history.ts";
 import { MINUTE_MS } from "./minute-sums.ts";
 
@@ -18,12 +16,6 @@ export const SILENCE = {
    */
   forgetMs: 7 * 1_440 * MINUTE_MS,
 } as const;
-
-/** Exports count too, because some receivers publish no counters. */
-export const hasTraffic = (report: FlowReport): boolean =>
-  !("unavailable" in report) &&
-  (report.receivers.some(({ accepted, refused }) => accepted + refused > 0) ||
-    report.exporters.some(({ sent }) => sent > 0));
 
 /** `rate` is the number of items per second that the host accepted before the silence. */
 export type Quiet = { sinceMs: number; quietMs: number; pauseMs: number; reports: number; rate: number };
@@ -50,10 +42,3 @@ export function classifySilence({ sinceMs, rate }: Quiet, fleet: readonly Period
 
 /** `sinceMs` is null if no stored report has had traffic. */
 export type Silence = { state: "stopped" | "moved" | "idle"; sinceMs: number | null; quietMs: number };
-
-export function silenceText({ state, sinceMs, quietMs }: Silence): string {
-  if (sinceMs === null) return `idle: it has received no data in ${lengthText(quietMs)} of reports`;
-  const since = instantText(sinceMs);
-  if (state === "stopped") return `not receiving data since ${since}`;
-  return `idle since ${since}${state === "moved" ? ": other hosts of its fleet now receive its traffic" : ""}`;
-}

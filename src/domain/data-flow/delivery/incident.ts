@@ -1,5 +1,5 @@
 /** A fleet's delivery incident: one notification when data stops, and one when it has flowed again for a while. */
-import { listText } from "../../plural.ts";
+import { blocked, findInReport } from "../rules/reports.ts";
 import { keyOf, MINUTE_MS } from "./minute-sums.ts";
 import type { Loss } from "./watch-streams.ts";
 import type { FlowChange } from "../gate/flow-change.ts";
@@ -63,57 +63,6 @@ export function rolloutOf(losses: readonly TracedLoss[]): number | null {
 
 export const startOfLosses = (losses: readonly Loss[]): number => Math.min(...losses.map(({ sinceMs }) => sinceMs));
 
-/** `error`: the exporter's own. Notifications leave it out. */
-type Named = Omit<Loss, "sinceMs"> & { error?: string | undefined; processor?: string | undefined };
-const MAX_NAMED = 4;
-
-/** For example "exporter otlp fails to deliver traces and logs; no metrics arrive". */
-export function lossesText(losses: readonly Named[]): string {
-  const groups = [
-    ...Map.groupBy(
-      losses,
-      ({ kind, exporter, share }) => `${kind} ${exporter} ${exporter === null && share !== undefined}`,
-    ).values(),
-  ];
-  const parts = groups.slice(0, MAX_NAMED).map((group) => {
-    const [signals, exporter] = [listText(group.map(({ signal }) => signal)), group[0]?.exporter];
-    const share = Math.max(...group.map((it) => it.share ?? 1));
-    const part = `about ${Math.round(100 * share)}% of the fleet`;
-    const error = group.find((it) => it.error !== undefined)?.error;
-    const processor = group.find((it) => it.processor !== undefined)?.processor;
-    return {
-      failing: `exporter ${exporter} fails to deliver ${share < 1 ? `${part}'s ` : ""}${signals}${error === undefined ? "" : ` (${error})`}`,
-      collectors_down:
-        share < 1 ? `the collectors of ${part} are down or unhealthy` : "all its collectors are offline or unhealthy",
-      not_sending: `exporter ${exporter} is given no ${signals}${processor === undefined ? "" : ` (${processor} passes none on)`}`,
-      not_receiving: share < 1 ? `no data arrives at ${part}` : `no ${signals} arrive at its receivers`,
-    }[group[0]?.kind ?? "failing"];
-  });
-  return [...parts, ...(groups.length > MAX_NAMED ? [`and ${groups.length - MAX_NAMED} more`] : [])].join("; ");
-}
-
-export function stoppedVerb(losses: readonly Named[]): string {
-  if (losses.every(({ share }) => share !== undefined)) return "partly stopped delivering";
-  if (losses.every(({ kind }) => kind === "collectors_down")) return "stopped reporting";
-  return losses.every(({ kind }) => kind === "not_receiving") ? "stopped receiving" : "stopped delivering";
-}
-
-export const incidentText = (losses: readonly Named[]): string => `${stoppedVerb(losses)}: ${lossesText(losses)}`;
-
-const CHECKS: Readonly<Record<Loss["kind"], string>> = {
-  failing: "read the exporter's error with `myrctl logs`, and check the backend's address and credential",
-  not_sending: "check the processors and connectors before the exporter, and whether the receivers refuse data",
-  collectors_down: "see why with `myrctl explain agent HOST`, and check the hosts' connection to the server",
-  not_receiving: "check the senders, and the receivers' addresses",
-};
-
-/** Pass `rollout` only if the loss is attributed to it and it can still be rolled back. */
-export function incidentAdvice(fleet: string, losses: readonly Named[], rollout: number | null): string {
-  const check = [...new Set(losses.map(({ kind }) => CHECKS[kind]))].join("; ");
-  if (rollout === null) return check;
-  return `the loss began within minutes of a change to that path by rollout ${rollout}. If that is the cause, run \`myrctl rollouts rollback ${fleet}/${rollout} --reason TEXT\`. Otherwise, ${check}`;
-}
-
 /** Whether a change can have caused the loss. A new version, or a change that is not fully known, touches everything. */
 export function touchesLoss({ inputs, outputs, isComplete }: FlowChange, { kind, signal, exporter }: Loss): boolean {
   if (isComplete !== true || kind === "collectors_down") return true;
@@ -127,10 +76,11 @@ export function touchesLoss({ inputs, outputs, isComplete }: FlowChange, { kind,
 export function causeIn(
   { kind, signal, exporter }: Loss,
   reports: readonly FlowSummary[],
-): Pick<Named, "error" | "processor"> {
-  const processors = kind === "not_sending" ? reports.flatMap((it) => it.processors) : [];
+): Record<"error" | "processor", string | undefined> {
+  const found = reports.flatMap(findInReport);
+  const dropping = kind === "not_sending" ? blocked(found, "processor") : [];
   return {
-    error: reports.flatMap((it) => it.exporters).find(({ id, error }) => id === exporter && error !== undefined)?.error,
-    processor: processors.find((it) => it.signal === signal && it.incoming > 0 && it.outgoing === 0)?.id,
+    error: found.find(({ site, details }) => site.id === exporter && details?.error !== undefined)?.details?.error,
+    processor: dropping.find(({ site }) => site.signal === signal)?.site.id,
   };
 }

@@ -1,5 +1,6 @@
 /** Finds a part of a fleet that has gone silent. The sums of the other hosts hide that. */
-import { usualSignals, WATCH, type Loss, type Stream } from "./watch-streams.ts";
+import { INCIDENT_SHARE } from "../rules/groups.ts";
+import { usualSignals, type Loss, type Stream } from "./watch-streams.ts";
 
 /**
  * Hosts that used to have traffic. `collectors_down`: the machine is connected, but its collector is not, or is
@@ -15,7 +16,7 @@ export function partialLosses(all: readonly LostHosts[], streams: readonly Strea
   );
   return all.flatMap(({ kind, count, of, sinceMs }) => {
     // One host's senders often pause.
-    if (count < WATCH.failingShare * of || (kind === "not_receiving" && count < 2)) return [];
+    if (count < INCIDENT_SHARE * of || (kind === "not_receiving" && count < 2)) return [];
     const share = Math.min(0.9, Math.round((10 * count) / of) / 10);
     return signals.map((signal) => ({ kind, signal, exporter: null, sinceMs, share }));
   });

@@ -1,4 +1,5 @@
 /** Adds up hosts' flow reports by fleet and minute. */
+import { findInReport, hasData } from "../rules/reports.ts";
 import { streamKey } from "../streams.ts";
 import { FLOW_TIMING, type FlowSummary, type Signal } from "../summary.ts";
 
@@ -101,22 +102,13 @@ function sumsOf(minute: OpenMinute, { signal, exporter }: StreamName): StreamSum
   return sums;
 }
 
-function streamsOf({ atMs, sample: { windowMs, receivers, exporters }, active }: FleetSample): StreamSums[] {
-  const streams: StreamSums[] = [];
-  for (const { id, signal, sent, failed, queueSize } of exporters) {
-    if (sent + failed + queueSize === 0) continue;
-    const isStalled = sent === 0 && atMs - 1_000 * (active?.[streamKey("out", signal, id)] ?? 0) > RECENT_DELIVERY_MS;
-    streams.push({
-      signal,
-      exporter: streams.length < MAX_STREAMS.report ? id : OTHER,
-      items: sent,
-      failed,
-      deliveringMs: isStalled ? 0 : windowMs,
-      stalledMs: isStalled ? windowMs : 0,
-    });
-  }
-  for (const { signal, accepted, refused } of receivers)
-    if (accepted + refused > 0)
-      streams.push({ signal, exporter: null, items: accepted, failed: refused, deliveringMs: windowMs, stalledMs: 0 });
-  return streams;
+function streamsOf({ atMs, sample, active }: FleetSample): StreamSums[] {
+  let exporters = 0;
+  const found = findInReport(sample).filter((it) => it.site.kind !== "processor" && hasData(it));
+  return found.map(({ site: { kind, signal, id }, offered, measured: items, forMs }) => {
+    const exporter = kind === "receiver" ? null : ++exporters <= MAX_STREAMS.report ? id : OTHER;
+    const sentMs = exporter === null || items > 0 ? atMs : 1_000 * (active?.[streamKey("out", signal, id)] ?? 0);
+    const stalledMs = atMs - sentMs > RECENT_DELIVERY_MS ? forMs : 0;
+    return { signal, exporter, items, failed: offered - items, deliveringMs: forMs - stalledMs, stalledMs };
+  });
 }

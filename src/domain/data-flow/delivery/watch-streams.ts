@@ -2,6 +2,7 @@
  * Follows a fleet's signals and exporters minute by minute, and finds those that have stopped. Only minutes with reports
  * count, so an outage of the server or the loss of its reports neither starts nor ends a loss.
  */
+import { failingShare } from "../rules/groups.ts";
 import { SIGNALS, type Signal } from "../summary.ts";
 import { keyOf, MINUTE_MS, OTHER, type MinuteSums, type StreamName, type StreamSums } from "./minute-sums.ts";
 
@@ -13,8 +14,6 @@ export const WATCH = {
   maxExporters: 20,
   /** One report overlaps two clock minutes, so four failing minutes take three reports. */
   failingMinutes: 4,
-  /** An exporter fails if it does so on this share of its hosts, or for this share of its items. */
-  failingShare: 0.2,
   /** A silence is never a loss until the stream has had traffic in this many minutes. */
   usualAfterMinutes: 15,
   minQuietMinutes: 5,
@@ -82,20 +81,12 @@ function makeRoom(streams: readonly Stream[], nowMs: number): readonly Stream[] 
   return oldest && streams.filter((it) => it !== oldest);
 }
 
-/**
- * A tolerance for comparing stalled and delivering time, because two hosts' reports never cover exactly the same share
- * of a minute.
- */
-const ALMOST_AS_MANY = 0.9;
-
 function observe(stream: Stream, sums: StreamSums | undefined, minuteMs: number): Stream {
   if (sums === undefined) {
     const quiet = { ...stream, quietMinutes: stream.quietMinutes + 1 };
     return quiet.quietMinutes > quietLimit(quiet) + WATCH.forgetMinutes ? retire(quiet) : quiet;
   }
-  const { stalledMs, deliveringMs, failed, items } = sums;
-  const share = Math.max(stalledMs / (stalledMs + deliveringMs), failed / Math.max(1, failed + items));
-  const isFailing = stream.exporter !== null && share >= ALMOST_AS_MANY * WATCH.failingShare;
+  const share = stream.exporter === null ? undefined : failingShare(sums);
   const ended =
     stream.quietMinutes > 0 && stream.activeMinutes > 0 ? [{ endMs: minuteMs, minutes: stream.quietMinutes }] : [];
   const { sinceMs = minuteMs, minutes = 0 } = stream.failing ?? {};
@@ -108,9 +99,7 @@ function observe(stream: Stream, sums: StreamSums | undefined, minuteMs: number)
       .filter(({ endMs }) => minuteMs - endMs < WATCH.pauseKeptMs)
       .toSorted((a, b) => b.minutes - a.minutes)
       .slice(0, 3),
-    failing: isFailing
-      ? { sinceMs, minutes: minutes + 1, ...(share < ALMOST_AS_MANY && { share: Math.round(10 * share) / 10 }) }
-      : null,
+    failing: share === undefined ? null : { sinceMs, minutes: minutes + 1, ...(share < 1 && { share }) },
   };
 }
 

@@ -1,29 +1,19 @@
 /** A restart empties a queue in memory, so a host is not changed while its exporter waits for a backend. */
-import { FLOW_TIMING, NOTABLE_FILL, type ExporterFlow, type LatestFlow } from "../summary.ts";
+import { FLOW_TIMING, type LatestFlow } from "../summary.ts";
 import { streamKey } from "../streams.ts";
 import type { FlowChange } from "./flow-change.ts";
 import type { FlowPolicy } from "./flow-policy.ts";
-import { LONGEST_WAIT_MS } from "./probe.ts";
-import { rareWaitMs } from "./silence.ts";
+import { queueState } from "../queue.ts";
+import { LONGEST_WAIT_MS, rareWaitMs } from "./timing.ts";
 
 /** `streams`: the keys of the exporters' streams that wait. The host waits no longer than `untilMs`. */
 export type Backlog = { streams: string[]; untilMs: number };
-
-/** By default, this many of a queue's requests are in flight. */
-export const IN_FLIGHT = 10;
-
-/** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
-export const hasQueuedData = ({ sent, queueSize }: ExporterFlow): boolean => queueSize > (sent === 0 ? 0 : IN_FLIGHT);
-
-/** Its backend is slower than its traffic, or has been. The supervisor does not wait for such a queue to drain. */
-export const isBehind = ({ sent, failed, queueSize, queueCapacity }: ExporterFlow): boolean =>
-  sent > 0 && failed === 0 && queueSize > Math.max(IN_FLIGHT, NOTABLE_FILL * queueCapacity);
 
 /** An exporter that has begun to give up data loses its queue anyway. `sinceMs`: when the host began to queue. */
 export function backlogOf(latest: LatestFlow, sinceMs: number, waitMs: number): Backlog | null {
   if ("unavailable" in latest || latest.atMs - sinceMs + latest.windowMs < FLOW_TIMING.inFlightMs) return null;
   const streams = latest.exporters.flatMap((it) =>
-    (it.sent + it.failed === 0 && it.queueSize > 0) || isBehind(it) ? streamKey("out", it.signal, it.id) : [],
+    ["stalled", "behind"].includes(queueState(it)) ? streamKey("out", it.signal, it.id) : [],
   );
   const untilMs = Math.min(sinceMs + waitMs, latest.atMs + FLOW_TIMING.staleAfterMs);
   return streams.length === 0 ? null : { streams, untilMs };
@@ -55,7 +45,8 @@ export function awaitedBacklog({ latest, sinceMs, exempt }: Queueing, gate: Flow
   if ("unavailable" in latest || (gate === undefined && exempt === null)) return null;
   const { redirected = [], persistent = [] } = exempt ?? {};
   const exporters = latest.exporters.filter(
-    (it) => (gate !== undefined || isBehind(it)) && !persistent.includes(streamKey("out", it.signal, it.id)),
+    (it) =>
+      (gate !== undefined || queueState(it) === "behind") && !persistent.includes(streamKey("out", it.signal, it.id)),
   );
   const backlog = backlogOf({ ...latest, exporters }, sinceMs, gate === undefined ? LONGEST_WAIT_MS : rareWaitMs(gate));
   return backlog?.streams.some((it) => redirected.includes(it)) === true ? null : backlog;

@@ -7,14 +7,16 @@ import {
   covers,
   deliveringExporters,
   exportedBy,
+  inOrder,
   periodsOf,
   ratio,
   sumOf,
   totalsOf,
   type ExporterTotals,
   type Totals,
-} from "./totals.ts";
-import type { History } from "./accounts/rate-test.ts";
+} from "../ledger.ts";
+import { fillOf, hasGrown, isEmpty, isStalled } from "../queue.ts";
+import type { History } from "../rules/rate-history.ts";
 import { offeredBaseline, type OfferedBaseline } from "./offered-baseline.ts";
 
 export type ExporterBaseline = {
@@ -111,7 +113,7 @@ export function baselineOf(
 ): Baseline | undefined {
   const last = history.at(-1);
   if (last === undefined || nowMs - last.atMs > FLOW_TIMING.staleAfterMs) return undefined;
-  const past = history.filter(({ run, atMs, windowMs }) => run === last.run || atMs - windowMs > unchangedFromMs);
+  const past = inOrder(history, (it) => it.run === last.run || it.atMs - it.windowMs > unchangedFromMs).samples;
   const samples = past.filter(({ atMs }) => atMs > nowMs - BASELINE_MS);
   const minutes = periodsOf(samples, MINUTE_MS).map(totalsOf);
   const allMinutes = past.length === samples.length ? minutes : periodsOf(past, MINUTE_MS).map(totalsOf);
@@ -249,7 +251,7 @@ const asRepaired = ({ volume: _volume, ...it }: ExporterBaseline): ExporterBasel
 });
 
 /** One minute of one exporter. */
-type Step = ExporterTotals & { ms: number; accepted: number; growth: number };
+type Step = ExporterTotals & { ms: number; accepted: number; isSteady: boolean };
 
 function stepsOf(signal: Signal, id: string, minutes: readonly Totals[]): Step[] {
   const steps = minutes.map(({ ms, signals }) => ({
@@ -257,13 +259,14 @@ function stepsOf(signal: Signal, id: string, minutes: readonly Totals[]): Step[]
     accepted: signals[signal].accepted,
     ...exportedBy(signals[signal], [id]),
   }));
-  return steps.map((step, at) => ({ ...step, growth: (step.fill ?? 0) - (steps[at - 1]?.fill ?? 0) }));
+  return steps.map((step, at) => {
+    const earlier = steps[at - 1] ?? { ...step, queueSize: 0 };
+    return { ...step, isSteady: !hasGrown(step, fillOf(earlier)) && !hasGrown(earlier, fillOf(step)) };
+  });
 }
 
 const failedShareOf = ({ sent, failed }: Pick<Step, "sent" | "failed">): number => ratio(failed, sent + failed);
-const isStalled = ({ sent, fill }: Step): boolean => sent === 0 && (fill ?? 0) > 0;
-const isNormal = (step: Step): boolean =>
-  failedShareOf(step) <= 0.1 && !isStalled(step) && Math.abs(step.growth) <= 0.02;
+const isNormal = (step: Step): boolean => failedShareOf(step) <= 0.1 && !isStalled(step) && step.isSteady;
 
 /** Minutes of an earlier outage are left out, so that they do not make a later failure look normal. */
 function exporterBaseline(id: string, all: readonly Step[], isDerived: boolean): ExporterBaseline {
@@ -273,7 +276,7 @@ function exporterBaseline(id: string, all: readonly Step[], isDerived: boolean):
   const failedShare = failedShareOf({ sent: total("sent"), failed: total("failed") });
   const { share, ...varying } = shareOf(steps, ratio(total("sent"), total("accepted")));
   const last = all.findLast(({ accepted, sent, failed }) => accepted + sent + failed > 0);
-  const isBehind = (it: Step): boolean => isStalled(it) || ((it.fill ?? 0) > 0 && it.sent < (it.accepted * share) / 2);
+  const isBehind = (it: Step): boolean => isStalled(it) || (!isEmpty(it) && it.sent < (it.accepted * share) / 2);
   const isFailing = (it: Step): boolean => failedShareOf(it) > Math.min(0.9, failedShare + 0.1);
   return {
     id,
@@ -283,7 +286,7 @@ function exporterBaseline(id: string, all: readonly Step[], isDerived: boolean):
     volume: volumeOf(steps, isDerived),
     failedShare,
     hadHiddenRejections: all.some(({ maybeRejected }) => maybeRejected > 0),
-    fill: all.every(({ fill }) => fill === null) ? null : Math.max(...steps.map(({ fill }) => fill ?? 0)),
+    fill: all.every((it) => fillOf(it) === null) ? null : Math.max(...steps.map((it) => fillOf(it) ?? 0)),
     wasFailing: last !== undefined && (isBehind(last) || isFailing(last)),
   };
 }

@@ -6,10 +6,9 @@ import { baselineOf, NO_BASELINE, type Baseline, type HostState } from "./baseli
 import { checkHost } from "./check-host.ts";
 import { chooseBaseline, type EarlierCheck } from "./choose-baseline.ts";
 import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
-import { startCheck, type FlowCheck, type FlowState } from "./flow-check.ts";
+import { endCheck, startCheck, type FlowCheck, type FlowState } from "./flow-check.ts";
 import { declaredAllowances, freezeFlowPolicy } from "./flow-policy.ts";
-import { openFaults } from "./accounts/account.ts";
-import { decideOnDoubts } from "./wave-flow.ts";
+import { decideOnDoubts, shownFindings } from "./wave-flow.ts";
 
 const MIB = 2 ** 20;
 /** Rates per second, at `s` seconds after the change. An exporter is [sent, failed, queue fill]; without a fill it has no queue. */
@@ -69,7 +68,7 @@ function sampleOf(
     run: s > 0 ? "new" : "old",
     atMs: s * 1000,
     windowMs: length * 1000,
-    uptimeMs: s > 0 ? s * 1000 : 1e7,
+    uptimeMs: s > 0 ? s * 1000 : 1e7 + s * 1000,
     memoryBytes: mib * MIB,
     restarts: 0,
   };
@@ -100,6 +99,8 @@ type Case = {
   change?: FlowChange;
   untested?: string[];
   heldMs?: number;
+  /** When a user accepts the allowances of the check. */
+  resumeS?: number;
 };
 
 /** Runs the check until `untilS` or until it finds a regression, and returns its last state. */
@@ -136,6 +137,7 @@ function run({
   };
   while (s < untilS && check.state !== "regressed") {
     s += 5;
+    if (s === more.resumeS) fixed.policy.allowances.push(...check.allowances);
     const comparisonHosts = [
       ...(comparison === undefined ? [] : [{ baseline, isChanged: false, samples: recent(comparison) }]),
       ...(idle && idleBaseline ? [{ baseline: idleBaseline, isChanged: false, samples: recent(idle) }] : []),
@@ -235,6 +237,21 @@ test.each<[string, Case, FlowState, number?]>([
     "the first traffic fails and recovers",
     { before: at(0), after: (s) => (s < 20 ? rejected : WELL)(s) },
     "no_evidence",
+  ],
+  ["a new filter drops all of the first traffic", { before: at(0), after: keeps(0), change: FILTERED }, "regressed"],
+  [
+    "a few items vanish before a queue that is never empty",
+    {
+      before: to({ otlp: [80, 0, 0.005] }),
+      after: to({ otlp: [74, 0, 0.005] }),
+      change: changeBetween(selecting(), selecting("transform", {}), true),
+    },
+    "unconfirmed",
+  ],
+  [
+    "uneven traffic at an edited receiver triples",
+    { before: (s) => at(s % 120 === 0 ? 50 : 110)(s), after: at(240), change: MOVED },
+    "unconfirmed",
   ],
   ["a filter drops all", { after: keeps(0), comparison: WELL }, "regressed", 30],
   ["a filter drops a fifth", { after: keeps(64) }, "regressed", 30],
@@ -553,13 +570,13 @@ test("a finding has the numbers, and only a drop without errors can be accepted"
   });
   expect([...findings, run({ after: closedPort, comparison: closedPort }).says]).toMatchInlineSnapshot(`
     [
-      "logs sent by otlp fell from 80/s to 0/s; queue at 12% and growing (1 other host unaffected)",
-      "logs sent by otlp fell from 80/s to 0/s; 80/s fail (1 other host unaffected)",
-      "logs sent by otlp fell from 80/s to 8/s; filter drops 90% (1 other host unaffected) | delivery 0.9",
-      "logs sent by otlp fell from 80/s to 0/s; filter drops 100% (1 other host unaffected) | delivery 1",
-      "logs sent by otlp_grpc (was otlp) fell from 80/s to 0/s; 80/s fail (1 other host unaffected)",
+      "otlp cannot send its logs, and queues them; sent 80/s → 0/s; queue at 12% (1 other host unaffected)",
+      "otlp failed to send all of its logs; sent 80/s → 0/s (1 other host unaffected)",
+      "otlp sends 90% fewer logs per accepted item; sent 80/s → 8/s; filter drops 90% of its logs (1 other host unaffected) | delivery 0.9",
+      "otlp sends no logs; sent 80/s → 0/s; filter drops all of its logs (1 other host unaffected) | delivery 1",
+      "otlp_grpc (was otlp) failed to send all of its logs; sent 80/s → 0/s (1 other host unaffected)",
       "logs accepted by in fell from 80/s to 0/s (1 other host unaffected) | rate 1",
-      "logs sent by otlp fell from 80/s to 0/s; queue at 12% and growing; the same on unchanged hosts (1 of 1), so the backend is the likely cause",
+      "otlp cannot send its logs, and queues them; sent 80/s → 0/s; queue at 12%; the same on unchanged hosts (1 of 1), so the backend is the likely cause",
     ]
   `);
 });
@@ -626,8 +643,43 @@ test("accepting a small drop ends its hold", () => {
     [{ of: "delivery", signal: "logs", component: "otlp", drop: 0.05 }],
     expect.stringContaining("filter"),
   ]);
-  const policy = { ...freezeFlowPolicy(dataFlow.parse({})), allowances };
-  expect(openFaults([{ key: "k", says, allowances, evidence: "count" }], [], policy)).toEqual([]);
+  expect(run({ after: keeps(76), change: FILTERED, resumeS: 200 }).state).toBe("passed");
+});
+
+test("a host that sends nothing, as accepted, has tested its streams", () => {
+  const check = run({ after: keeps(0), change: FILTERED, policy: declares({ exporter: "otlp", drop: "100%" }) });
+  expect([check.state, check.delivered?.toSorted()]).toEqual(["passed", ["in logs in", "out logs otlp"]]);
+});
+
+test("one 401 is one finding, with its place, its amounts and its start", () => {
+  expect(run({ after: (s) => (s > 100 ? rejected : WELL)(s) }).findings).toMatchObject([
+    {
+      site: { kind: "exporter", signal: "logs", id: "otlp" },
+      rule: "export_fails",
+      result: "lost",
+      evidence: "count",
+      expected: 2_400,
+      measured: 400,
+      sinceMs: 105_000,
+    },
+  ]);
+});
+
+test("an outage does not end because the senders give up", () => {
+  const after: Script = (s) => (s > 100 ? at(0) : rejected)(s);
+  expect(run({ after, comparison: after, policy: { maxRateDrop: "100%" }, untested: [], untilS: 1_000 }).state).toBe(
+    "backend",
+  );
+});
+
+test("traffic that has not come is shown as unknown, and a suspect host does not end as passed", () => {
+  const check = run({ before: withMetrics(hourly), after: withMetrics(at(0)), untested: [], untilS: 30 });
+  expect(shownFindings(check).map((it) => `${it.site.kind} ${it.site.signal} ${it.result}`)).toEqual([
+    "receiver logs unknown",
+    "exporter logs unknown",
+    "exporter metrics proved",
+  ]);
+  expect(endCheck({ ...check, state: "suspect" }).state).toBe("unfinished");
 });
 
 test.each([

@@ -1,6 +1,7 @@
 /** The figures that users see for a host or a group of hosts, before and after a change. */
 import { perSecond, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
-import { deliveringExporters, exportedBy, totalsOf } from "./totals.ts";
+import { fillOf } from "../queue.ts";
+import { deliveringExporters, exportedBy, totalsOf } from "../ledger.ts";
 
 /** Items per second. `sent` and `failed` are summed over the exporters. */
 export type Rates = { accepted: number; sent: number; failed: number };
@@ -18,7 +19,7 @@ export function figuresOf(samples: readonly FlowSample[]): Figures | null {
     sent: perSecond(exported(signal).sent, ms),
     failed: perSecond(exported(signal).failed, ms),
   });
-  const queueFill = Math.max(...SIGNALS.map((signal) => exported(signal).fill ?? 0));
+  const queueFill = Math.max(...SIGNALS.map((signal) => fillOf(exported(signal)) ?? 0));
   return { traces: ratesOf("traces"), metrics: ratesOf("metrics"), logs: ratesOf("logs"), queueFill, memoryBytes };
 }
 

@@ -2,7 +2,7 @@
 import { typeOf } from "../components.ts";
 import type { Signal } from "../summary.ts";
 import type { Input, Output, Topology } from "../topology.ts";
-import { isLocalExporter } from "./totals.ts";
+import { isLocalExporter } from "../components.ts";
 
 type Stored<T> = Omit<T, "connection" | "selection" | "steps" | "signal">;
 

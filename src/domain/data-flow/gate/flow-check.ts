@@ -4,7 +4,7 @@ import type { Accepted } from "./accepted.ts";
 import { hadTraffic, type Baseline } from "./baseline.ts";
 import type { Allowance } from "./flow-policy.ts";
 import type { ForecastCounts } from "./forecasts.ts";
-import type { Accounts } from "./accounts/account.ts";
+import type { Caveat, Finding, Poll, Recovery } from "../finding.ts";
 
 /**
  * `suspect`: the host had passed and now shows a symptom. `backend`: comparison hosts show the symptom too.
@@ -33,7 +33,49 @@ export const isSettled = (state: FlowState): boolean => state === "passed" || st
  * `unanswered`: the host is `regressed` because of `returnAfter`, and no user has acted since. */
 export type DoubtCause = "metrics_off" | "blind" | "undelivered" | "rate" | "lost" | "unanswered";
 
+/**
+ * What a finding makes the gate do, strongest first. `compare` waits for the comparison hosts, `suspect` for a firm
+ * result, `await` for traffic, and `recheck` for items on their way. With `excuse`, the host gives no evidence.
+ */
+export const ACTIONS = [
+  "outage",
+  "compare",
+  "revert",
+  "hold",
+  "excuse",
+  "suspect",
+  "await",
+  "recheck",
+  "none",
+] as const;
+export type Action = (typeof ACTIONS)[number];
+
+export type GateFinding = Finding & {
+  /** Names the rule's row in the table. */
+  test: string;
+  action: Action;
+  /** Nothing has come out lately. */
+  isTotal?: boolean;
+  caveat?: Caveat | undefined;
+  others?: Poll | undefined;
+  /** Since when the finding has waited for the comparison hosts, or for the host to recover after them. */
+  askedMs?: number;
+  /** When something unknown begins to hold the rollout. */
+  untilMs?: number | undefined;
+  /** The finding stays until a user grants `allowances`, or the reports show this `recovery`. */
+  allowances?: Allowance[];
+  recovery?: Recovery | undefined;
+};
+
+export const isStop = ({ action }: GateFinding): boolean => ["outage", "revert", "hold"].includes(action);
+
+/** What 0.5.0 stored in place of a finding. */
+export type Fault = { key: string; says: string; allowances: Allowance[] };
+
+/** The state, the sentences, the cause and the allowances are derived from the findings. */
 export type FlowCheck = {
+  /** The deciding one comes first. Absent until the check has run, and in rows up to 0.5.0: see `findingsOf`. */
+  findings?: GateFinding[];
   state: FlowState;
   says: string;
   /** Set for the doubts that the gate must tell apart. */
@@ -48,28 +90,25 @@ export type FlowCheck = {
   sustainedMs: number | null;
   /** The allowances that a user grants by accepting this check's `regressed` or `unconfirmed` result. */
   allowances: Allowance[];
-  /**
-   * After a volume change, the check stays `unconfirmed` at least until this time, because one burst can hide the
-   * change for a whole window.
-   */
-  lastsUntilMs?: number;
+  /** Since when the host has had trouble that is not firm. */
+  suspectMs?: number | undefined;
   /** Since when the check has been `unconfirmed`. */
   doubtedMs?: number | undefined;
   /** When `returnAfter` reverts the host, unless a user answers the hold. */
   returnsMs?: number | undefined;
-  /** Set only for a regression. See `Diagnosis.harm`. */
+  /** Set only for a regression. See `describeHarm`. */
   harm?: string;
   /** The exporter's own error. It is kept apart from `says`, which reaches notifications. */
   error?: string | undefined;
   /** The keys of the streams that the host has delivered since the change. A renamed stream has both of its keys. */
   delivered?: string[];
-  /** The keys of the streams that have had traffic since the change. */
+  /** The keys of the streams that have had traffic since the change. Written up to 0.5.0. */
   heard?: string[];
   /** The host has run the change for a while without symptoms, so volumes are no longer compared. */
   isLate?: boolean;
-  /** Absent until the host has reported since the change. */
-  accounts?: Accounts | undefined;
-  /** The sum of the window in which a probe has found the check's result. The accounts cover the whole time. */
+  /** The ledger's sum. Absent until the host has reported since the change. */
+  accounts?: { sum: FlowSample; faults: Fault[] } | undefined;
+  /** The sum of the window in which a rule has found the check's result. The accounts cover the whole time. */
   verdictWindow?: FlowSample | undefined;
   /** The host's latest measurements for the rollout's forecasts. */
   forecasts?: ForecastCounts[];
@@ -118,11 +157,6 @@ export const settle = (check: FlowCheck, state: FlowState, says: string): FlowCh
 export const findingOf = ({ says, error }: Pick<FlowCheck, "says" | "error">): string =>
   error === undefined ? says : `${says}; ${error}`;
 
-/**
- * The final state of a check that stops running. A host that became `suspect` too late to keep its wave open counts as
- * passed.
- */
-export function endCheck(check: FlowCheck, hasWaveEnded: boolean): FlowCheck {
-  if (check.state === "suspect" && hasWaveEnded) return settle(check, "passed", "");
-  return isUndecided(check.state) || check.state === "backend" ? settle(check, "unfinished", check.says) : check;
-}
+/** The final state of a check that stops running. */
+export const endCheck = (check: FlowCheck): FlowCheck =>
+  isUndecided(check.state) || check.state === "backend" ? settle(check, "unfinished", check.says) : check;

@@ -1,5 +1,6 @@
 /** The `dataFlow` settings as a rollout freezes them. Tolerances are fractions. */
 import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
+import type { Amounts, Result, Site } from "../finding.ts";
 import { FLOW_LIMITS } from "../wire.ts";
 import { durationMs } from "../../gitops/duration.ts";
 import {
@@ -47,9 +48,22 @@ export type Allowance = {
 /** The largest allowance for a partial drop. It is below 1, so that a host that delivers nothing still fails. */
 export const ALMOST_ALL = 0.99;
 
-/** What accepting a fall from `usual` to `left` allows, in whole percent. Each probe adds its own tolerance. */
-export const measuredDrop = (left: number, usual: number): number =>
-  Math.min(ALMOST_ALL, usual > left ? Math.ceil(Number((100 - (100 * left) / usual).toFixed(6))) / 100 : 0);
+/** What accepting a fall from `usual` to `left` allows, in whole percent. Each test adds its own tolerance. */
+export function measuredDrop(left: number, usual: number): number {
+  const percent = usual > left ? Math.ceil(Number((100 - (100 * left) / usual).toFixed(6))) : 1;
+  return left === 0 ? 1 : Math.min(ALMOST_ALL, percent / 100);
+}
+
+/** What a user grants by accepting the measured amount at a receiver or exporter. */
+export function allowanceAt(site: Site, result: Result, { measured, expected }: Omit<Amounts, "offered">): Allowance[] {
+  const [less, more] = site.kind === "receiver" ? (["rate", "surge"] as const) : (["delivery", "growth"] as const);
+  const at = { signal: site.signal, ...(site.id !== null && { component: site.was ?? site.id }) };
+  if (result === "grown") return [{ ...at, of: more, drop: measured / Math.max(1, expected) - 1 }];
+  return [{ ...at, of: less, drop: measuredDrop(measured, expected) }];
+}
+
+export const isAccepted = (policy: FlowPolicy, all: readonly Allowance[] = []): boolean =>
+  all.length > 0 && all.every((it) => allowanceFor(policy, it.of, it.signal, [it.component ?? ""]) >= it.drop);
 
 export type FlowPolicy = {
   windowMs: number;
@@ -98,6 +112,11 @@ export const freezeFlowPolicy = (spec: DataFlowSpec): FlowPolicy => ({
 
 export const maxStepOf = ({ maxStep }: FlowPolicy): number => maxStep ?? fractionOf(DEFAULT_MAX_STEP);
 export const maxGrowthOf = ({ maxGrowth }: FlowPolicy): number => maxGrowth ?? fractionOf(DEFAULT_MAX_GROWTH);
+
+/** Exact counts get this part of `maxDeliveryDrop` as their tolerance: 1% by default. */
+export const exactTolerance = ({ maxDeliveryDrop }: FlowPolicy): number => maxDeliveryDrop / 10;
+/** The share that a collector turned away before depends on the load, so it may double. */
+export const mostDiscarded = (policy: FlowPolicy, usual: number): number => 2 * usual + exactTolerance(policy);
 
 /** `used`: the declarations of the fleet's latest successful rollout. */
 export function unusedOf({ declared = [] }: FlowPolicy, fleet: string, used: readonly Declaration[]): Declaration[] {

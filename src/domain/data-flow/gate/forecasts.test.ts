@@ -116,6 +116,7 @@ test.each<[string, object, Case, FlowState]>([
   ["no growth", { items: "+100%" }, { passes: 1 }, "unconfirmed"],
   ["a loss instead of growth", { items: "+100%" }, { passes: 0.7 }, "regressed"],
   ["sizes near the forecast", SMALLER, { passes: 1, size: 65 }, "passed"],
+  ["sizes far below the forecast", SMALLER, { passes: 1, size: 10 }, "unconfirmed"],
   ["sizes that stay", SMALLER, { passes: 1 }, "unconfirmed"],
   ["sizes that are no longer reported", SMALLER, { passes: 1, size: 0 }, "passed"],
   ["larger items as forecast", { items: "0%", bytes: "+200%" }, { passes: 1, size: 330 }, "passed"],

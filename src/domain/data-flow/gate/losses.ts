@@ -5,21 +5,14 @@
 import { streamKey } from "../streams.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
-import type { Probe } from "./probe.ts";
 import { allowanceFor, type FlowPolicy, removableShare, type Allowance } from "./flow-policy.ts";
 import { SIGNALS } from "../summary.ts";
 
 /** `stream` is a stream's key. Without its component, any of that signal stands for it, and if it is empty, any at all. */
 export type Loss = { stream: string; hostName: string; says: string; at: string };
 
-export function lostStream({
-  of,
-  signal,
-  component,
-}: Pick<Probe | Allowance, "of" | "signal"> & { component?: string | null }): string {
-  if (signal === null) return "";
-  return streamKey(of === "rate" || of === "refusals" ? "in" : "out", signal, component ?? "");
-}
+export const lostStream = ({ of, signal, component = "" }: Allowance): string =>
+  signal === null ? "" : streamKey(of === "rate" ? "in" : "out", signal, component);
 
 /** `delivered`: the streams of the changed hosts that passed their check. Null if none has passed. */
 export const unrefuted = (losses: readonly Loss[], delivered: readonly string[] | null): Loss[] =>

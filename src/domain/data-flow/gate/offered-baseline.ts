@@ -1,9 +1,8 @@
 /** What a host was offered before a change. Stored as JSON. */
-import { readsLines } from "../components.ts";
 import { addOffered, type Offered, type PortUse } from "../offered.ts";
 import type { FlowSample } from "../summary.ts";
 import { spreadOf, type Spread } from "./spread.ts";
-import { sumOf } from "./totals.ts";
+import { fileRecords, sumOf } from "../ledger.ts";
 
 export type OfferedBaseline = Pick<Offered, "requests" | "traces"> & {
   /** The records that the file receivers made of each line, and the lines that this was read from. `hasNewFiles`: files come and go. */
@@ -13,10 +12,6 @@ export type OfferedBaseline = Pick<Offered, "requests" | "traces"> & {
   /** The remote connections that the host has had all the time. */
   staying?: number | undefined;
 };
-
-/** The records of all file receivers. A refused record was read too. */
-export const fileRecords = ({ receivers }: Pick<FlowSample, "receivers">): number =>
-  sumOf(receivers, (it) => (readsLines(it.id) ? it.accepted + it.refused : 0));
 
 export const remoteSenders = (ports: readonly PortUse[]): number => sumOf(ports, (it) => it.remote);
 

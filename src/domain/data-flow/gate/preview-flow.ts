@@ -5,8 +5,8 @@ import { pairOf, type FlowChange } from "./flow-change.ts";
 import { BLIND_CHANGE } from "./flow-check.ts";
 import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { removalOf, routesOf } from "./routes.ts";
-import { totalsOf } from "./totals.ts";
-import { mayMissNewFiles } from "./line-count.ts";
+import { totalsOf } from "../ledger.ts";
+import { mayMissNewFiles } from "../rules/line-count.ts";
 
 /** `checked` is the number of targets examined, and `hosts` is how many of them have the warning. */
 export type FlowPreview = { checked: number; warnings: { message: string; hosts: number }[] };

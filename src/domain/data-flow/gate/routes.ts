@@ -5,8 +5,10 @@ import type { Output } from "../topology.ts";
 import type { ExporterBaseline, SignalBaseline } from "./baseline.ts";
 import { addedTo, pairOf, successorsOf, type FlowChange, type Pair } from "./flow-change.ts";
 import { allowanceFor, type FlowPolicy, type Forecast } from "./flow-policy.ts";
-import type { Spread } from "./spread.ts";
-import { acceptedBy, isLocalExporter, sumOf, type Totals } from "./totals.ts";
+import type { Site } from "../finding.ts";
+import { fillOf } from "../queue.ts";
+import { acceptedBy, exportedBy, type ExporterTotals, sumOf, type Totals } from "../ledger.ts";
+import { isLocalExporter } from "../components.ts";
 
 /** The exporters `ids` take over from the exporter `before`. `before` is null for a new exporter. */
 export type Route = {
@@ -62,7 +64,7 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
   const added = listed.filter((id) => !of.ignored.includes(id) && !of.exporters.some((it) => it.id === id));
   // A collector lists a queue from its start, so a lack of traffic cannot explain a missing queue.
   const listsQueues = Object.values(after.signals).some((it) =>
-    [...it.exporters.values()].some(({ fill }) => fill !== null),
+    [...it.exporters.values()].some((queue) => fillOf(queue) !== null),
   );
   const plain = (ids: string[]): Route => ({
     of,
@@ -108,8 +110,21 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
     const removed = ids.length === 0 && before.fill !== null && listsQueues ? "exporter" : null;
     return { ...plain(ids), before, share: of.isDerived ? 0 : before.share, removed, isChanged: ids[0] !== before.id };
   });
-  return [...kept, ...added.map((id) => plain([id]))];
+  const isRenamed = (id: string): boolean => kept.some((it) => it.ids.join() === id && it.before?.wasFailing === false);
+  return [...kept, ...added.flatMap((id) => (isRenamed(id) ? [] : plain([id])))];
 }
+
+export const siteOfRoute = ({ of: { signal }, before, ids }: Route): Site => ({
+  kind: "exporter",
+  signal,
+  id: ids[0] ?? before?.id ?? null,
+  ...(before !== null && { was: before.id }),
+});
+
+export const acceptedOn = ({ of, inputs }: Route, { signals }: Totals): number =>
+  acceptedBy(signals[of.signal], inputs);
+export const exportedOn = ({ of, ids }: Route, { signals }: Totals): ExporterTotals =>
+  exportedBy(signals[of.signal], ids);
 
 /** The IDs by which a policy may name the route's exporter. */
 export const namesOf = ({ before, ids }: Route): string[] => (before === null ? ids : [before.id, ...ids]);
@@ -124,7 +139,8 @@ export function forecastOf({ of, before, ids, isEdited }: Route, { forecasts }: 
 }
 
 /** What an exporter would have sent in a period at its earlier volume. Only the receivers that feed it count. */
-export function expectedVolume({ of, sources, feeds }: Route, { mean }: Spread, totals: Totals): number {
+export function expectedVolume({ of, before, sources, feeds }: Route, unit: "items" | "bytes", totals: Totals): number {
+  const mean = before?.volume?.[unit]?.mean ?? 0;
   if (of.isDerived) return (mean * totals.ms) / 1000;
   const inputRate = sumOf(of.receivers ?? [], (it) => (sources?.includes(it.id) === true ? it.rate : 0));
   const [inputs, scale] = inputRate === 0 ? [null, 1] : [feeds, of.rate / inputRate];

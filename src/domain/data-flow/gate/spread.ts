@@ -1,6 +1,6 @@
 /** The level of a figure before a change, and how much it varied from one period to the next. */
 import { perSecond } from "../summary.ts";
-import { ratio, sumOf } from "./totals.ts";
+import { ratio, sumOf } from "../ledger.ts";
 
 export type Spread = { mean: number; deviation: number };
 

@@ -12,8 +12,9 @@ import {
   cutAllowance,
   mayCutOff,
 } from "./flow-policy.ts";
-import { removalOf } from "./routes.ts";
-import { isLocalExporter } from "./totals.ts";
+import type { Scene } from "../rules/scene.ts";
+import { acceptedOn, allowedDrop, keptShare, removalOf } from "./routes.ts";
+import { isLocalExporter } from "../components.ts";
 import { whyClosed } from "../entrances.ts";
 
 export type TouchedStream = {
@@ -117,15 +118,19 @@ export function unconfirmedRemoval(stream: TouchedStream, policy: FlowPolicy): A
     : { of, signal, component: id, drop: removal.drop };
 }
 
-/**
- * The keys of the streams that these samples of a changed host show to work. A renamed one has both of its keys.
- * `emptied`: the keys of streams that are forecast to get nothing, and so work without a delivery.
- */
-export function deliveredStreams(
-  change: FlowChange,
-  samples: readonly FlowSample[],
-  emptied: readonly string[] = [],
-): string[] {
+/** The keys of the streams that the policy ends. No host will ever deliver them, so they work without a delivery. */
+export const emptiedStreams = ({ routes, change, policy, ledger }: Scene): string[] => [
+  ...routes.flatMap((it) => {
+    const hadInput = it.of.isDerived || allowedDrop(it, policy) < 1 || acceptedOn(it, ledger.recent) > 0;
+    return hadInput && keptShare(it, policy) === 0 ? it.ids.map((id) => streamKey("out", it.of.signal, id)) : [];
+  }),
+  ...change.inputs.flatMap(({ signal, after }) =>
+    after !== null && allowanceFor(policy, "rate", signal, [after.id]) >= 1 ? streamKey("in", signal, after.id) : [],
+  ),
+];
+
+/** The keys of the streams that a changed host's latest reports show to work. A renamed one has both of its keys. */
+export function deliveredStreams(change: FlowChange, samples: readonly FlowSample[], emptied: string[] = []): string[] {
   const active = new Set([...samples.flatMap((it) => activeStreams(it)), ...emptied]);
   const sends = (signal: Signal, id: string): boolean => active.has(streamKey("out", signal, id));
   const keys = [...active].filter((key) => key.startsWith("out "));

@@ -1,12 +1,14 @@
 /** The data flow of a wave: whether it may end, and how it is shown. */
 import { printableName } from "../../explain/describe-headline.ts";
 import { ageText } from "../../explain/explain-time.ts";
+import { describeFinding } from "../describe/findings.ts";
+import { siteKey, type Finding } from "../finding.ts";
 import { SIGNALS } from "../summary.ts";
 import { plural } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { toleratedIn, type Threshold } from "../../rollout/threshold.ts";
 import { memoryText, percentText, rateText, type Figures } from "./figures.ts";
-import { findingOf, FLOW_STATES, type FlowState, type DoubtCause } from "./flow-check.ts";
+import { findingOf, FLOW_STATES, type FlowState, type DoubtCause, type FlowCheck } from "./flow-check.ts";
 import type { FlowPolicy } from "./flow-policy.ts";
 import type { FlowCause } from "../../rollout/holds.ts";
 import { formatTime } from "../../format-time.ts";
@@ -84,6 +86,8 @@ type Measured = { measuredAt?: string };
 export type WaveFlow = {
   /** Hosts that were offered the change, by the state of their check. */
   counts: Record<FlowState, number>;
+  /** The passed hosts of which some part is unknown. Absent if there are none. */
+  partlyUnknown?: number;
   /** Null until a host has figures from before and after. */
   updated: GroupFlow | null;
   /** The comparison hosts. */
@@ -98,7 +102,44 @@ export type WaveFlow = {
   untested?: string[];
 };
 
-export type ShownCheck = { state: FlowState; says: string; before: Figures | null; after: Figures | null } & Measured;
+export type ShownCheck = {
+  state: FlowState;
+  says: string;
+  before: Figures | null;
+  after: Figures | null;
+  findings?: ShownFinding[];
+} & Measured;
+type ShownFinding = Pick<Finding, "site" | "rule" | "result" | "evidence" | "expected" | "measured"> & {
+  windowSeconds: number;
+  since: string;
+  message: string;
+};
+
+/** The deciding finding of each site. Items that may only be on their way are left out. */
+export function shownFindings({
+  findings = [],
+}: Pick<FlowCheck, "findings">): (Omit<ShownFinding, "since"> & { sinceMs: number })[] {
+  const sites = Map.groupBy(
+    findings.filter(({ action }) => action !== "recheck"),
+    ({ site }) => siteKey(site),
+  );
+  return [...sites.values()]
+    .flatMap((all) => all.slice(0, 1))
+    .map((it) => {
+      const { site, rule, result, evidence, expected, measured, forMs, sinceMs } = it;
+      return {
+        site,
+        rule,
+        result,
+        evidence,
+        expected,
+        measured,
+        sinceMs,
+        windowSeconds: forMs / 1000,
+        message: describeFinding(it),
+      };
+    });
+}
 
 const STATE_NAMES: Record<FlowState, string> = {
   checking: "being checked",
@@ -119,14 +160,15 @@ export const describeWaveFlow = (flow: WaveFlow, nowMs?: number): string[] =>
 export const summarizeWaveFlow = (flow: WaveFlow): string[] => linesOf(flow, (group) => [describeGroup(group)]);
 
 function linesOf(flow: WaveFlow, figuresOf: (group: GroupFlow) => string[]): string[] {
-  const { counts, updated, others, finding, error, returnsAt, untested = [] } = flow;
-  const states = FLOW_STATES.filter((state) => counts[state] > 0).map(
-    (state) => `${counts[state]} ${STATE_NAMES[state]}`,
+  const { counts, updated, others, finding, error, returnsAt, untested = [], partlyUnknown = 0 } = flow;
+  const whole = { ...counts, passed: counts.passed - partlyUnknown };
+  const states = FLOW_STATES.filter((state) => whole[state] > 0).map(
+    (state) => `${whole[state]} ${STATE_NAMES[state]}`,
   );
   const figures = (group: GroupFlow | null, noun: string): string[] =>
     group === null ? [] : figuresOf(group).map((line) => `${plural(group.hosts, noun)}: ${line}`);
   return [
-    states.join(", "),
+    [...states, ...(partlyUnknown > 0 ? [`${partlyUnknown} partly checked`] : [])].join(", "),
     ...figures(updated, "updated host"),
     ...figures(others, "other host"),
     ...(finding === "" ? [] : [findingOf({ says: finding, error })]),
@@ -141,7 +183,7 @@ function linesOf(flow: WaveFlow, figuresOf: (group: GroupFlow) => string[]): str
 
 const VERDICTS: Record<FlowState, string> = {
   checking: "data flow is being checked",
-  passed: "data still flows",
+  passed: "the data flow check passed",
   suspect: "data flow is being checked again",
   backend: "data flow has dropped",
   no_evidence: "no evidence of data flow",
@@ -154,7 +196,8 @@ const VERDICTS: Record<FlowState, string> = {
 export function describeCheck({ state, says, before, after, ...measured }: ShownCheck): string {
   const detail =
     says !== "" || before === null || after === null ? says : describeGroup({ before, after, ...measured });
-  return detail === "" ? VERDICTS[state] : `${VERDICTS[state]} (${detail})`;
+  const verdict = state === "passed" && says !== "" ? "data flow is only partly checked" : VERDICTS[state];
+  return detail === "" ? verdict : `${verdict} (${detail})`;
 }
 
 const describeGroup = (group: Omit<GroupFlow, "hosts">): string => figureLines(group).join("; ");

@@ -36,6 +36,7 @@ const MEASURES: readonly Measure[] = [
 ];
 
 export function TargetFlow({ flow: { state, says, before, after, measuredAt } }: { flow: Flow }) {
+  const badge = state === "passed" && says !== "" ? { state: "warning", label: "Partly checked" } : BADGES[state];
   const measures = MEASURES.filter(({ of }) => [before, after].some((it) => it !== null && (of(it) ?? 0) > 0));
   const column = (title: string, figures: Figures | null): Column<Measure> => ({
     title,
@@ -51,7 +52,7 @@ export function TargetFlow({ flow: { state, says, before, after, measuredAt } }:
     column("After", after),
   ];
   return (
-    <Card id="data-flow" title="Data flow check" aside={<Badge {...BADGES[state]} />}>
+    <Card id="data-flow" title="Data flow check" aside={<Badge {...badge} />}>
       {says !== "" && <p className="break">{capitalize(says)}</p>}
       {measures.length === 0 ? (
         <p className="muted">No rates to compare.</p>

@@ -8,22 +8,25 @@ export type Check = NonNullable<Wave["analysis"]>[number];
 type Verdict = { state: "pending" | "running" | "succeeded" | "warning" | "failed" | "skipped"; text: string };
 
 /** Most important first. One host that passed is enough for a wave, so that outranks missing evidence. */
-const FLOW_STATES: Record<keyof WaveFlow["counts"], Verdict> = {
+const FLOW_STATES: Record<keyof WaveFlow["counts"] | "partlyUnknown", Verdict> = {
   regressed: { state: "failed", text: "regressed" },
   backend: { state: "warning", text: "in a backend outage" },
   unconfirmed: { state: "warning", text: "not confirmed" },
   suspect: { state: "warning", text: "being checked again" },
   checking: { state: "running", text: "being checked" },
+  partlyUnknown: { state: "warning", text: "partly checked" },
   passed: { state: "succeeded", text: "passed" },
   no_evidence: { state: "warning", text: "without evidence" },
   unfinished: { state: "skipped", text: "not checked" },
 };
 
 /** One entry for each state that has hosts, such as "3 passed". */
-export const flowVerdicts = ({ counts }: WaveFlow): Verdict[] =>
-  (Object.keys(FLOW_STATES) as (keyof typeof FLOW_STATES)[])
+export function flowVerdicts({ counts: all, partlyUnknown = 0 }: WaveFlow): Verdict[] {
+  const counts = { ...all, passed: all.passed - partlyUnknown, partlyUnknown };
+  return (Object.keys(FLOW_STATES) as (keyof typeof FLOW_STATES)[])
     .filter((name) => counts[name] > 0)
     .map((name) => ({ state: FLOW_STATES[name].state, text: `${number(counts[name])} ${FLOW_STATES[name].text}` }));
+}
 
 export function flowVerdict(flow: WaveFlow): Verdict {
   const all = flowVerdicts(flow);

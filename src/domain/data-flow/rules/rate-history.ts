@@ -2,7 +2,7 @@
  * The test for traffic of which only a rate is known. It compares some minutes with twice as many before them, and
  * takes its margin from how much that same comparison varied in the host's own past.
  */
-import { sumOf } from "../totals.ts";
+import { sumOf } from "../ledger.ts";
 
 /** Items in each minute, oldest first. */
 export type History = readonly number[];
@@ -14,7 +14,7 @@ const FEWEST_MINUTES = 4;
 const FEWEST_COMPARISONS = 3;
 
 /** The change from `expected` to `count` on a scale where halving and doubling are equally large. */
-export const shiftOf = (count: number, expected: number): number => Math.log((count + 1) / (expected + 1));
+const shiftOf = (count: number, expected: number): number => Math.log((count + 1) / (expected + 1));
 
 const meanOf = (counts: History): number => sumOf(counts, (it) => it) / counts.length;
 const rootMeanSquare = (values: readonly number[]): number => Math.sqrt(meanOf(values.map((it) => it ** 2)));

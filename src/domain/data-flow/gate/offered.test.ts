@@ -1,18 +1,18 @@
 /** The gate on hosts that measure what they are offered. The traffic is too uneven for any test of its rate. */
 import { expect, test } from "vitest";
-import { dataFlow } from "../../../gitops/kinds/data-flow.ts";
-import type { FileLines, Offered } from "../../offered.ts";
-import { trafficKeys } from "../../streams.ts";
-import type { FlowSample } from "../../summary.ts";
-import { topologyOf } from "../../topology.ts";
-import { baselineOf, NO_BASELINE } from "../baseline.ts";
-import { decideOnRemovals, pendingRemovals, trafficOf } from "../carriers.ts";
-import { checkHost } from "../check-host.ts";
-import { changeBetween } from "../flow-change.ts";
-import { startCheck } from "../flow-check.ts";
-import { declaredAllowances, freezeFlowPolicy, type Allowance } from "../flow-policy.ts";
-import { flowWarnings } from "../preview-flow.ts";
-import { streamsOf } from "../touched-streams.ts";
+import { dataFlow } from "../../gitops/kinds/data-flow.ts";
+import type { FileLines, Offered } from "../offered.ts";
+import { trafficKeys } from "../streams.ts";
+import type { FlowSample } from "../summary.ts";
+import { topologyOf } from "../topology.ts";
+import { baselineOf, NO_BASELINE } from "./baseline.ts";
+import { decideOnRemovals, pendingRemovals, trafficOf } from "./carriers.ts";
+import { checkHost } from "./check-host.ts";
+import { changeBetween } from "./flow-change.ts";
+import { startCheck } from "./flow-check.ts";
+import { declaredAllowances, freezeFlowPolicy, type Allowance } from "./flow-policy.ts";
+import { flowWarnings } from "./preview-flow.ts";
+import { streamsOf } from "./touched-streams.ts";
 
 /** Items in the five seconds up to `s`. */
 const bursty = (s: number): number => (Math.abs(Math.floor(s / 60)) % 3 === 1 ? 1_000 : 50);
@@ -38,7 +38,7 @@ function samplesOf(id: string, script: Script, fromS: number, toS: number, traff
       run: s > 0 ? "new" : "old",
       atMs: s * 1000,
       windowMs: 5_000,
-      uptimeMs: s > 0 ? s * 1000 : 1e7,
+      uptimeMs: s > 0 ? s * 1000 : 1e7 + s * 1000,
       memoryBytes: null,
       restarts: 0,
       receivers: [{ id: other, signal: "logs", accepted, refused }],

@@ -1,10 +1,10 @@
 /** Whether the lines of a host's files tell how many records its file receivers should accept. */
 import { readsLines } from "../components.ts";
-import { type FlowSample, FLOW_TIMING } from "../summary.ts";
-import { FEWEST_ITEMS, MIN_ITEMS, type Baseline } from "./baseline.ts";
-import { exportersFedBy, replacementsOf, type FlowChange } from "./flow-change.ts";
-import { allowanceFor, isRetired, maxStepOf } from "./flow-policy.ts";
-import type { Setting } from "./probe.ts";
+import { FLOW_TIMING } from "../summary.ts";
+import { FEWEST_ITEMS, MIN_ITEMS, type Baseline } from "../gate/baseline.ts";
+import { exportersFedBy, replacementsOf, type FlowChange } from "../gate/flow-change.ts";
+import { allowanceFor, isRetired, maxStepOf, type FlowPolicy } from "../gate/flow-policy.ts";
+import type { Ledger } from "../ledger.ts";
 import { MOVED_FOR_MS } from "../offered.ts";
 
 export type LineCount = {
@@ -32,11 +32,10 @@ export const USUAL_LAG_MS = 10_000;
 export const mayMissNewFiles = (offered: Baseline["offered"], { inputs, isComplete }: FlowChange): boolean =>
   offered?.files?.hasNewFiles === true && (isComplete !== true || inputs.some((it) => it.selectsOtherwise === true));
 
-/** `last`: the host's latest sample. */
-export function lineCountOf(
-  { baseline, change, policy }: Setting,
-  last: FlowSample | undefined,
-): LineCount | undefined {
+export type Setting = { baseline: Baseline; change: FlowChange; policy: FlowPolicy; ledger: Ledger };
+
+export function lineCountOf({ baseline, change, policy, ledger }: Setting): LineCount | undefined {
+  const last = ledger.samples.at(-1);
   const [before, now] = [baseline.offered?.files, last?.offered?.files];
   if (before === undefined || now === undefined || last === undefined) return undefined;
   const pairs = change.inputs.filter((it) => readsLines((it.before ?? it.after)?.id ?? ""));

@@ -1,0 +1,143 @@
+/** Every sentence about a finding. None has a host's own error text, because they reach notifications. */
+import { listText, plural } from "../../plural.ts";
+import { isTrouble, lostShare, type Finding, type RuleName } from "../finding.ts";
+import { memoryText, percentText, rateText } from "../gate/figures.ts";
+import { BLIND_CHANGE, type GateFinding } from "../gate/flow-check.ts";
+import { changeText, marginText } from "../gate/forecasts.ts";
+import { perSecond, SIGNALS } from "../summary.ts";
+
+/** Only a complete loss reads as "all". */
+export const shareText = (share: number): string => (share >= 1 ? "all" : percentText(Math.min(share, 0.99)));
+
+/** The parts of a sentence. `to` is the exporter's address, if the reader needs it. */
+function partsOf(finding: Finding, to: string) {
+  const { site, offered, expected, measured, forMs, details = {} } = finding;
+  const { files = { path: "", count: 1 }, rateBefore, forecast, maybeLost = 0 } = details;
+  const rate = (count: number): string => rateText(perSecond(count, forMs));
+  const id = `${site.id ?? "the collector"}${site.was === undefined || site.was === site.id ? "" : ` (was ${site.was})`}`;
+  const usual = lostShare({ offered, measured: expected });
+  const share = measured === 0 ? "all" : `${maybeLost > 0 ? "at least " : ""}${shareText(lostShare(finding))}`;
+  return {
+    ...finding,
+    ...details,
+    id,
+    to,
+    signal: site.signal ?? "data",
+    by: site.id === null ? "" : ` by ${id}`,
+    lost: `${share} of its ${site.signal}`,
+    usual: usual === 0 ? "" : `, not the expected ${percentText(usual)}`,
+    change: shareText(Math.abs(measured / expected - 1)),
+    growth: percentText(measured / expected - 1),
+    rates: `from ${rate(expected)} to ${rate(measured)}${finding.evidence === "history" ? ` over ${Math.round(forMs / 60_000)} minutes` : ""}`,
+    sent:
+      rateBefore === undefined || details.unit === "bytes" ? "" : `; sent ${rateText(rateBefore)} → ${rate(measured)}`,
+    made: `${id} made ${plural(measured, "record")} from ${plural(offered, "new line")}`,
+    paths: files.count > 1 ? `${files.path} and ${plural(files.count - 1, "other file")}` : files.path,
+    compared: forecast && `forecast ${changeText(forecast.expected)}, ${forecast.on} ${changeText(forecast.measured)}`,
+  };
+}
+
+const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = {
+  port_closed: (it) =>
+    `port ${it.id} had senders before the change, and is now ${it.because === "localhost" ? "open only to localhost" : "closed"}`,
+  requests_rejected: (it) =>
+    `the receivers rejected ${it.offered - it.measured} of ${plural(it.offered, "request")} with status ${it.site.status}`,
+  items_refused: (it) => `${it.id} refuses ${it.lost}${it.usual}`,
+  files_dropped: (it) => `the collector no longer reads ${it.paths}`,
+  lines_lost: (it) =>
+    `${it.made}${it.usual && `, not the expected ${Math.round(it.expected)}`}${it.paths && `, and no longer reads ${it.paths}`}`,
+  lines_repeated: (it) => it.made,
+  files_added: (it) => `${it.id} now also reads ${it.paths}, which adds ${it.growth} to its lines`,
+  intake_fell: (it) => `${it.signal} accepted${it.by} fell ${it.rates}`,
+  intake_rose: (it) => `${it.signal} accepted${it.by} rose ${it.rates}`,
+  receiver_added: (it) => `the new receiver ${it.id} adds ${it.growth} to the ${it.signal}`,
+  traces_evicted: (it) => `tail sampling dropped ${it.lost} before its decision, because num_traces is too small`,
+  processor_drops: (it) => `${it.id} drops ${it.lost}${it.usual}`,
+  export_fails: (it) => `${it.id} failed to send ${it.lost}${it.to}${it.sent}`,
+  queue_grows: (it) =>
+    `${it.id} ${it.measured === 0 ? "cannot send" : "is behind with"} its ${it.signal}${it.to}, and queues them${it.sent}`,
+  output_fell: (it) =>
+    `${it.id} sends ${it.measured === 0 ? `no ${it.signal}` : it.removed ? `fewer ${it.signal}` : `${it.change} fewer ${it.signal} per accepted item`}${it.sent}`,
+  output_grew: (it) =>
+    `${it.id} sends ${it.growth} more ${it.unit === "bytes" ? it.unit : it.signal} per accepted item${it.sent}`,
+  forecast_missed: (it) =>
+    it.unit === "bytes"
+      ? `bytes of ${it.signal} to ${it.id} are outside the forecast's margin`
+      : `${it.signal} to ${it.id} are outside the margin of ${marginText(it.forecast?.margin ?? 0)}`,
+  memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
+  silent: (it) =>
+    `no ${it.signal} ${it.site.kind === "receiver" ? "accepted" : "sent"}${it.by} since the change (${rateText(it.rateBefore ?? 0)} before)`,
+  blind_exporter: (it) => `the counters of ${it.id} prove no delivery`,
+  no_metrics: ({ because }) => {
+    if (because === "turned_off") return "the change turned the collector's own metrics off";
+    return because === "stopped" ? "the collector's metrics have stopped" : "no metrics since the change";
+  },
+};
+
+export function describeFinding(finding: Finding, address?: string): string {
+  const it = partsOf(finding, address === undefined ? "" : ` to ${address}`);
+  if (it.result === "proved") return `${it.id} sends its ${it.signal}`;
+  const clauses = [
+    it.text ?? SENTENCES[it.rule](it),
+    it.queueFill !== undefined && `queue at ${percentText(it.queueFill)}`,
+    it.processor && `${it.processor.id} drops ${shareText(it.processor.share)} of its ${it.signal}`,
+    it.removed && `the ${it.removed} is gone`,
+    it.because === "senders_left" && "its senders have not reconnected to this host",
+    it.compared,
+  ];
+  return clauses.filter(Boolean).join("; ");
+}
+
+/** The signals that the component of `first` has stopped. */
+const signalsOf = (first: GateFinding, all: readonly GateFinding[]): string[] =>
+  SIGNALS.filter(
+    (signal) =>
+      signal === first.site.signal ||
+      all.some(
+        (it) =>
+          it.isTotal &&
+          first.isTotal &&
+          it.site.signal === signal &&
+          it.site.id === first.site.id &&
+          it.rule === first.rule,
+      ),
+  );
+
+/** The deciding finding, with what else belongs to it and why the gate acts as it does. */
+export function describeVerdict(first: GateFinding, all: readonly GateFinding[]): string {
+  if (first.rule === "blind_exporter") return `${BLIND_CHANGE}: ${describeFinding(first)}; check the backend yourself`;
+  const same = signalsOf(first, all).filter((it) => it !== first.site.signal);
+  // An exporter or a rate shows only the effect of what the collector discards.
+  const cause = all.find((it) => it !== first && ["requests_rejected", "traces_evicted"].includes(it.rule));
+  const more = [same.length > 0 && `the same for ${listText(same)}`, cause && describeFinding(cause)];
+  return [describeFinding(first), ...more].filter(Boolean).join("; ") + reasonOf(first);
+}
+
+function reasonOf({ action, caveat, others, rule }: GateFinding): string {
+  if (caveat === "traffic") return "; a change in the traffic may explain that";
+  if (caveat === "failed_before") return "; it was failing before the change";
+  if (caveat === "moved" || caveat === "partly_moved") return "; its load moved to other hosts";
+  if (others === undefined) return "";
+  const { affected, unaffected, among } = others;
+  if (action === "excuse") return "; the same on unchanged hosts";
+  if (action !== "outage")
+    return unaffected === 0 ? " (no other host to compare with)" : ` (${plural(unaffected, "other host")} unaffected)`;
+  const cause = `(${affected} of ${affected + unaffected}), so the ${rule === "intake_fell" ? "source of the data" : "backend"}`;
+  return among === "unchanged"
+    ? `; the same on unchanged hosts ${cause} is the likely cause`
+    : `; the same on hosts that were updated earlier ${cause} or the change may be the cause`;
+}
+
+/** Completes a headline that starts with the host, such as "stopped delivering logs and traces". */
+export function describeHarm(first: GateFinding, all: readonly GateFinding[]): string {
+  const [{ rule, site, isTotal }, signals] = [first, listText(signalsOf(first, all))];
+  if (rule === "memory_grew") return "used too much memory";
+  if (rule === "items_refused") return `refused ${signals}`;
+  const hasOthers = all.some((it) => !isTrouble(it) && it.measured > 0 && it.site.signal === site.signal);
+  if (rule === "intake_fell") return `${isTotal && !hasOthers ? "stopped receiving" : "received fewer"} ${signals}`;
+  return isTotal ? `stopped delivering ${signals}${hasOthers ? ` to ${site.id}` : ""}` : `lost ${signals}`;
+}
+
+/** Empty if nothing is unknown. */
+export const describeUnknown = ([first, ...more]: readonly Finding[]): string =>
+  first === undefined ? "" : `unknown: ${describeFinding(first)}${more.length > 0 ? `, and ${more.length} more` : ""}`;

@@ -1,0 +1,115 @@
+/** What a rule has found at one place in a collector. Everything that decides on data flow, or shows it, reads these. */
+import type { Signal } from "./summary.ts";
+
+export const RULE_NAMES = [
+  "port_closed",
+  "requests_rejected",
+  "items_refused",
+  "files_dropped",
+  "lines_lost",
+  "lines_repeated",
+  "files_added",
+  "intake_fell",
+  "intake_rose",
+  "receiver_added",
+  "traces_evicted",
+  "processor_drops",
+  "export_fails",
+  "queue_grows",
+  "output_fell",
+  "output_grew",
+  "forecast_missed",
+  "memory_grew",
+  "silent",
+  "blind_exporter",
+  "no_metrics",
+] as const;
+export type RuleName = (typeof RULE_NAMES)[number];
+
+/** Worst first. */
+export const RESULTS = ["lost", "delayed", "grown", "unknown", "proved"] as const;
+export type Result = (typeof RESULTS)[number];
+
+/**
+ * Strongest first. `count`: out is compared with in. `rate`: even traffic is compared with its earlier level. `history`:
+ * uneven traffic is compared with its own past, so chance explains the result on a few hosts of many.
+ */
+export const EVIDENCE = ["count", "rate", "silence", "configuration", "history"] as const;
+export type Evidence = (typeof EVIDENCE)[number];
+
+export const SITE_KINDS = ["port", "receiver", "processor", "exporter", "collector"] as const;
+export type Site = {
+  kind: (typeof SITE_KINDS)[number];
+  signal: Signal | null;
+  /** Null for all components of the kind. */
+  id: string | null;
+  /** The component's ID in the baseline, if it is in there. */
+  was?: string;
+  /** Requests are counted by their HTTP or gRPC status. */
+  status?: string;
+};
+
+export const COLLECTOR: Site = { kind: "collector", signal: null, id: null };
+
+export const siteKey = ({ kind, signal, id }: Record<"kind" | "signal" | "id", string | null>): string =>
+  `${kind} ${signal} ${id}`;
+
+/** What went in, what should have come out, and what did. They are items, unless the rule counts something else. */
+export type Amounts = { offered: number; expected: number; measured: number };
+
+export type Details = {
+  unit?: "items" | "bytes";
+  /** Items per second before the change. */
+  rateBefore?: number | undefined;
+  queueFill?: number | undefined;
+  /** The exporter's own error. It must not reach notifications. */
+  error?: string | undefined;
+  /** Items that count as sent, and that the backend may have rejected too. */
+  maybeLost?: number;
+  /** The processor whose new drops explain a loss at an exporter. */
+  processor?: { id: string; share: number } | undefined;
+  files?: { path: string; count: number } | undefined;
+  /** Both are changes: -0.38 is 38% less. */
+  forecast?: { expected: number; measured: number; margin: number; on: "canary" | "this host" } | undefined;
+  removed?: "receiver" | "exporter" | "connector" | undefined;
+  because?: "localhost" | "senders_left" | "turned_off" | "stopped" | undefined;
+  /** Replaces the rule's sentence: the catalog's own, or that of an earlier release. */
+  text?: string;
+};
+
+/** Stored as JSON. It began no later than `sinceMs`, and its amounts cover `forMs`. */
+export type Finding = Amounts & {
+  site: Site;
+  rule: RuleName;
+  result: Result;
+  evidence: Evidence;
+  sinceMs: number;
+  forMs: number;
+  details?: Details | undefined;
+};
+
+export const NO_AMOUNTS = { offered: 0, expected: 0, measured: 0, forMs: 0 } as const;
+
+export const isTrouble = ({ result }: Pick<Finding, "result">): boolean => result !== "proved" && result !== "unknown";
+
+/** The part of what went in that did not come out. */
+export const lostShare = ({ offered, measured }: Pick<Amounts, "offered" | "measured">): number =>
+  offered > measured ? (offered - measured) / offered : 0;
+
+/**
+ * Why a finding reverts no host. `traffic`: more load or a pause may explain it. `ordered`: the change asks for it.
+ * `uncertain`: too little points to the change. `moved` and `partly_moved`: other hosts have gained the traffic.
+ */
+export type Caveat = "traffic" | "failed_before" | "partly_moved" | "moved" | "ordered" | "uncertain";
+
+/** What the comparison hosts show. `gainedRate`: items per second that they accept above their baselines. */
+export type Poll = Record<"asked" | "affected" | "unaffected" | "gainedRate", number> & {
+  /** Whether any affected host lacks the change, which then is not the cause. */
+  among: "unchanged" | "changed";
+};
+
+/**
+ * What it takes to end a finding: a window of `windowMs` that begins after `afterMs`, has this many good `periods`, and
+ * uses no more than this share of the `tolerance`.
+ */
+export type Recovery = { afterMs: number; windowMs: number; periods: number; tolerance: number };

@@ -1,0 +1,48 @@
+/** The state of an exporter's queue. No other module compares a queue's size or fill. */
+import { FLOW_TIMING, type ExporterFlow } from "./summary.ts";
+
+/** An exporter's counts in some period, and its queue at the end of it. */
+export type Queue = Pick<ExporterFlow, "sent" | "failed" | "queueSize" | "queueCapacity">;
+type Size = Pick<Queue, "queueSize" | "queueCapacity">;
+
+/** By default, this many requests are in flight, and they count as queued. */
+const IN_FLIGHT = 10;
+/** A queue that is measured in items or bytes may have this share of its capacity in flight. */
+const NOTABLE_FILL = 0.01;
+/** Beyond this fill, a queue is no ordinary buffer for bursts any more. */
+const HIGH_FILL = 0.2;
+
+/** Null if the exporter has no queue. */
+export const fillOf = ({ queueSize, queueCapacity }: Size): number | null =>
+  queueCapacity > 0 ? Math.min(1, queueSize / queueCapacity) : null;
+
+export const isEmpty = ({ queueSize }: Size): boolean => queueSize === 0;
+export const exceedsInFlight = ({ queueSize }: Size): boolean => queueSize > IN_FLIGHT;
+export const isLong = (it: Size): boolean => exceedsInFlight(it) && it.queueSize > NOTABLE_FILL * it.queueCapacity;
+export const isStalled = (it: Queue): boolean => it.sent === 0 && !isEmpty(it);
+
+/** `failing`: it gives up data. `stalled`: it has data and sends none. `behind`: it sends, and more data waits. */
+export function queueState(it: Queue): "idle" | "flowing" | "behind" | "stalled" | "failing" {
+  if (it.failed > 0) return "failing";
+  if (it.sent === 0) return isEmpty(it) ? "idle" : "stalled";
+  return isLong(it) ? "behind" : "flowing";
+}
+
+/** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
+export const hasQueuedData = (it: Queue): boolean => isStalled(it) || exceedsInFlight(it);
+
+/** Whether a single report proves a delay. One entry, or a short stall, may be an ordinary request. */
+export const isStuck = (it: ExporterFlow, windowMs: number): boolean =>
+  (it.error !== undefined && !isEmpty(it)) ||
+  hasGrown(it, 0, HIGH_FILL) ||
+  (isStalled(it) && it.queueSize > 1 && windowMs >= FLOW_TIMING.inFlightMs);
+
+/** Whether the fill exceeds an earlier one by more than `tolerance`. The default is more than what is in flight. */
+export const hasGrown = (it: Size, from: number | null | undefined, tolerance = 2 * NOTABLE_FILL): boolean =>
+  (fillOf(it) ?? 0) > (from ?? 0) + tolerance;
+
+/** `readings` are cumulative, and oldest first. At some time the exporter sent without growth, and was not behind. */
+export const keepsUp = (readings: readonly Omit<Queue, "failed">[]): boolean =>
+  readings.some(
+    (it, at) => it.sent > (readings[at - 1]?.sent ?? it.sent) && it.queueSize <= (readings[at - 1]?.queueSize ?? 0),
+  ) && !readings.every(isLong);
