@@ -17,10 +17,7 @@ describe.skipIf(skipPeers() !== undefined)("the starter", () => {
     collector = await buildCollector({ version: "0.164.1", generation: "current" });
     folder = await mkdtemp(join(tmpdir(), "myriarch-collector-"));
     await myrctl(["init", folder]);
-    // With one more processor, which the tests edit.
-    starter = (await readFile(join(folder, "blueprints/base.yaml"), "utf8"))
-      .replace("processors:\n", "$&      batch: {}\n")
-      .replace("[resource]", "[resource, batch]");
+    starter = await readFile(join(folder, "blueprints/base.yaml"), "utf8");
   }, BUILD_MS);
   afterAll(() => rm(folder, { recursive: true, force: true }));
 

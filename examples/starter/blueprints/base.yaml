@@ -34,6 +34,7 @@ spec:
           memory: {}
           load: {}
     processors:
+      batch: {}
       resource:
         attributes:
           - {key: host.name, value: "{{ agent.hostName }}", action: upsert}
@@ -41,8 +42,6 @@ spec:
     exporters:
       otlp_http:
         endpoint: "{{ parameters.endpoint }}"
-        # Batches without the batch processor, which upstream is retiring. The size counts requests before batching.
-        sending_queue: {queue_size: 10000, batch: {}}
         headers:
           # Set it on each host: `myriarch-updater enroll --env-file FILE`. Remove the header if you need no token.
           authorization: Bearer ${env:OTLP_TOKEN}
@@ -54,15 +53,15 @@ spec:
       pipelines:
         logs:
           receivers: [otlp]
-          processors: [resource]
+          processors: [resource, batch]
           exporters: [otlp_http]
         metrics:
           receivers: [otlp, host_metrics]
-          processors: [resource]
+          processors: [resource, batch]
           exporters: [otlp_http]
         traces:
           receivers: [otlp]
-          processors: [resource]
+          processors: [resource, batch]
           exporters: [otlp_http]
   # Fragments are merged in order where `when` is true. They append to the component lists of pipelines.
   fragments:
