@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
+import { RULES } from "../../src/domain/data-flow/rules/table.ts";
 import { readRecordings, type Recording, type RecordingSet } from "./recording.ts";
-import { replay, type Verdict } from "./replay.ts";
+import { nameOf, replay, type Verdict } from "./replay.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/scorecard.md", import.meta.url));
 const RECORDINGS = { tuning: readRecordings("tuning"), "held-out": readRecordings("held-out") };
@@ -55,6 +56,20 @@ describe.each(["tuning", "held-out"] as const)("the %s set", (set) => {
   });
 });
 
+const DECIDING = RULES.filter((row) =>
+  readFileSync(new URL("tuning-verdicts.txt", import.meta.url), "utf8").includes(nameOf(row)),
+);
+
+test.each(DECIDING)("without $rule $test, some harmful change passes, is only held, or is stopped later", (row) => {
+  const others = RULES.filter((it) => it !== row);
+  const own = [...resultsOf("tuning"), ...resultsOf("held-out")].filter(
+    (it) => it.rule === nameOf(row) && it.harm !== "none",
+  );
+  const isWorse = (it: Result, { outcome, isStopped, stopMs } = replay(it, 0, others)): boolean =>
+    isStopped !== it.isStopped || (it.outcome === "reverted" && outcome === "held") || (stopMs ?? 0) > (it.stopMs ?? 0);
+  expect(own.some((it) => isWorse(it))).toBe(true);
+});
+
 const seconds = (ms: number | null): string => (ms === null ? "" : `${Math.round(ms / 1000)} s`);
 const listed = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(", ") || "none";
 const table = (head: string[], rows: (string | number)[][]): string =>
@@ -64,7 +79,7 @@ const table = (head: string[], rows: (string | number)[][]): string =>
 
 const details = (results: readonly Result[]): string =>
   table(
-    ["recording", "traffic", "controls", "harm", "verdict", "after"],
+    ["recording", "traffic", "controls", "harm", "verdict", "after", "by"],
     results
       .toSorted((a, b) => b.harm.localeCompare(a.harm))
       .map((it) => [
@@ -72,8 +87,9 @@ const details = (results: readonly Result[]): string =>
         it.isPool ? `${it.traffic}, pool` : it.traffic,
         it.controls.length,
         it.harm,
-        it.outcome,
+        it.outcome === "held" && !it.isStopped ? "held, then passed" : it.outcome,
         seconds(it.stopMs),
+        it.rule,
       ]),
   );
 

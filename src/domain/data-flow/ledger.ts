@@ -177,13 +177,16 @@ export function addUp<K extends string, R extends { id?: string; signal: Signal 
  */
 export function inOrder(
   reports: readonly FlowSample[],
-  counts = (_: FlowSample) => true,
+  counts: (it: FlowSample) => boolean = () => true,
 ): Record<"samples" | "arrived", FlowSample[]> {
   const [starts, seen] = [new Map<string, number>(), new Set<string>()];
   for (const it of reports) starts.set(it.run, Math.min(starts.get(it.run) ?? Infinity, collectorStartMs(it)));
   const dated = (it: FlowSample): FlowSample => {
-    const atMs = (starts.get(it.run) ?? 0) + it.uptimeMs;
-    return it.atMs - atMs > FLOW_TIMING.fastEveryMs ? { ...it, atMs } : it;
+    const lateMs = collectorStartMs(it) - (starts.get(it.run) ?? 0);
+    // A larger gap comes from a suspended machine, whose uptime stood still.
+    return lateMs > FLOW_TIMING.fastEveryMs && lateMs < FLOW_TIMING.staleAfterMs
+      ? { ...it, atMs: it.atMs - lateMs }
+      : it;
   };
   const arrived = reports.filter((it) => seen.size < seen.add(`${it.run} ${it.uptimeMs}`).size && counts(dated(it)));
   return { arrived, samples: arrived.map(dated).toSorted((a, b) => a.atMs - b.atMs) };

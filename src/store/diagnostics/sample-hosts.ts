@@ -1,6 +1,7 @@
 /** The hosts of a fleet that consent to samples, with the facts that `admit` needs. */
 import { BRAND } from "../../domain/brand.ts";
 import { backlogOf } from "../../domain/data-flow/gate/await-queue.ts";
+import { findInReport } from "../../domain/data-flow/rules/reports.ts";
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import type { SamplingFacts } from "../../domain/rollout/admission/admit.ts";
 import { gateBlockers } from "../../domain/rollout/blockers.ts";
@@ -29,7 +30,9 @@ export async function readCandidates(db: Db, fleet: string, only: string | null,
   return rows.map(({ report: text, ...it }) => {
     const report = text === null ? undefined : decodeReport(text);
     if (report === undefined || "unavailable" in report) return { ...it, streams: null };
-    const busy = report.receivers.filter(({ accepted }) => accepted > 0);
+    const busy = findInReport(report).flatMap(({ site, measured }) =>
+      site.kind === "receiver" && measured > 0 ? site : [],
+    );
     return { ...it, streams: busy.map(({ signal, id }) => `${signal} from ${id}`) };
   });
 }

@@ -103,10 +103,10 @@ function sumsOf(minute: OpenMinute, { signal, exporter }: StreamName): StreamSum
 }
 
 function streamsOf({ atMs, sample, active }: FleetSample): StreamSums[] {
-  let exporters = 0;
+  let count = 0;
   const found = findInReport(sample).filter((it) => it.site.kind !== "processor" && hasData(it));
   return found.map(({ site: { kind, signal, id }, offered, measured: items, forMs }) => {
-    const exporter = kind === "receiver" ? null : ++exporters <= MAX_STREAMS.report ? id : OTHER;
+    const exporter = kind === "receiver" ? null : ++count <= MAX_STREAMS.report ? id : OTHER;
     const sentMs = exporter === null || items > 0 ? atMs : 1_000 * (active?.[streamKey("out", signal, id)] ?? 0);
     const stalledMs = atMs - sentMs > RECENT_DELIVERY_MS ? forMs : 0;
     return { signal, exporter, items, failed: offered - items, deliveringMs: forMs - stalledMs, stalledMs };

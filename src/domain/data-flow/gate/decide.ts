@@ -34,16 +34,12 @@ export function decide(at: Case): FlowCheck {
 
 /** One cause, such as an outage, may give a host several findings. So the order matters. */
 function stateOf(at: Case): FlowCheck {
-  const [outages, [compared], reverts, holds] = [
-    all(at, "outage"),
-    all(at, "compare"),
-    all(at, "revert"),
-    all(at, "hold"),
-  ];
+  const [outages, reverts, holds] = [all(at, "outage"), all(at, "revert"), all(at, "hold")];
   const isPast = outages.every((it) => it.recovery?.afterMs !== at.ledger.recent.endMs);
   const isOutweighed = isPast && (reverts.length > 0 || holds.some((it) => it.rule === "no_metrics"));
   if (outages.length > 0 && !isOutweighed) return stop(at, "backend", outages);
-  if (compared !== undefined) return suspect(at, compared);
+  const [[compared], isHeld] = [all(at, "compare"), at.check.state === "unconfirmed" && holds.length > 0];
+  if (compared !== undefined) return isHeld ? stop(at, "unconfirmed", holds) : suspect(at, compared);
   if (reverts.length > 0) return stop(at, "regressed", reverts);
   const otherwise = stateWithoutStop(at);
   const isOpen = isUndecided(otherwise.state) && at.check.state !== "no_evidence";

@@ -105,7 +105,8 @@ function Detail({ row, target }: { row: Row; target: Target | undefined }) {
     row.phase === "succeeded" &&
     !row.failure &&
     target.todo === null &&
-    (target.dataFlow?.state ?? "passed") === "passed" && !target.dataFlow?.says;
+    (target.dataFlow?.state ?? "passed") === "passed" &&
+    !target.dataFlow?.says;
   if (isPlainSuccess) return null;
   const text =
     attempt.error === "" ? capitalize(target.why) : withCause(attempt.failureClass ?? attempt.code, attempt.error);
