@@ -1,6 +1,6 @@
 /** Formats the results of `myrctl test`. */
 import { safeJson } from "../../domain/text/unshown.ts";
-import { plural } from "../../domain/plural.ts";
+import { listText, plural } from "../../domain/plural.ts";
 import { annotation } from "../output/formats/github.ts";
 import { escapeXml } from "../output/formats/junit.ts";
 import { visible, type Paint } from "../output/terminal.ts";
@@ -47,7 +47,8 @@ function textOf({ results, notes, shown }: TestReport, paint: Paint): string[] {
     ...own.flatMap((result) => {
       const [label, color] = LABELS[result.status];
       const details = detailsOf(result, file, paint).map((line) => line && INDENT + line);
-      return [`  ${paint(color, label.padEnd(5))} ${visible(result.name)}`, ...details];
+      const doubt = doubtOf(result).map((it) => paint("yellow", `(${it})`));
+      return [[`  ${paint(color, label.padEnd(5))}`, visible(result.name), ...doubt].join(" "), ...details];
     }),
     "",
   ]);
@@ -55,13 +56,18 @@ function textOf({ results, notes, shown }: TestReport, paint: Paint): string[] {
   return lines.filter((line, index) => line !== "" || lines[index - 1] !== "");
 }
 
+const doubtOf = ({ dependsOn }: Result): string[] =>
+  dependsOn === undefined ? [] : [visible(`a host's result may depend on ${listText(dependsOn)}`)];
+
 function summaryOf(results: readonly Result[]): string {
   const counts = TEST_STATUSES.flatMap((status) => {
     const { length } = results.filter((it) => it.status === status);
     return length === 0 ? [] : [`${length} ${COUNTED[status] ?? status}`];
   });
   const collectors = visible([...new Set(results.flatMap((it) => it.collectors))].join(", "));
-  return `${plural(results.length, "test")}: ${counts.join(", ")}${collectors && ` (${collectors})`}`;
+  const open = results.flatMap(doubtOf).length;
+  const doubt = open === 0 ? "" : `; ${open} may differ on a host`;
+  return `${plural(results.length, "test")}: ${counts.join(", ")}${doubt}${collectors && ` (${collectors})`}`;
 }
 
 /** The `|` prefix also keeps a CI system from interpreting a line of data as a workflow command. */
@@ -118,7 +124,7 @@ function junitOf({ results, rooted, failing }: TestReport): string {
 
 function testcase(result: Result, file: string, tag: string | undefined): string {
   const [path, name] = [escapeXml(file), escapeXml(result.name)];
-  const details = escapeXml(detailsOf(result, file, noPaint).join("\n"));
+  const details = escapeXml([...doubtOf(result), ...detailsOf(result, file, noPaint)].join("\n"));
   const message = escapeXml(result.problems[0]?.message.replace(/:?(?:\n.*)?$/s, "") ?? "no expectations");
   const body = tag
     ? `<${tag} message="${message}">${details}</${tag}>`

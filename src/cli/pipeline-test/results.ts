@@ -17,6 +17,8 @@ export type Result = {
   collectors: string[];
   problems: Located[];
   collectorErrors: string[];
+  /** What did not run, and may give a host another result. Absent if there is nothing. */
+  dependsOn?: string[];
   /** With `--verbose`: what the exporters got, as YAML. */
   output?: string;
 };
@@ -28,7 +30,7 @@ const sourceAt = ({ lines }: TestFile, line: number): string => lines[line - 1]?
 export function resultOf(
   file: TestFile,
   { spec, locate }: PipelineTest,
-  { status, seconds, collectors, problems, logged, output }: Outcome & { seconds: number },
+  { status, seconds, collectors, problems, logged, output, dependsOn }: Outcome & { seconds: number },
   { mask: maskKnown, verbose }: Showing,
 ): Result {
   const maskHeaders = headerMask(spec);
@@ -45,6 +47,7 @@ export function resultOf(
       return { line, column, source: mask(sourceAt(file, line)), message: mask(message), diff: diff.map(mask) };
     }),
     collectorErrors: logged.map(mask),
+    ...(dependsOn.length > 0 && status !== "error" && { dependsOn: dependsOn.map(mask) }),
     ...(verbose && output !== undefined && { output: mask(yamlOf(output)) }),
   };
 }

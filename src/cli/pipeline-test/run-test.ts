@@ -40,23 +40,27 @@ export type Suite = {
 
 /** The problems of a test that passed are warnings. */
 type Finding = { status: TestStatus; problems: Problem[]; output?: PlainMap };
-export type Outcome = Finding & { collectors: string[]; logged: string[] };
-type Run = Suite & { spec: TestSpec; feeds: Feed[]; fromMs: number; collectors: Set<string>; logged: Set<string> };
+export type Outcome = Finding & { collectors: string[]; logged: string[]; dependsOn: string[] };
+type Run = Suite & { spec: TestSpec; feeds: Feed[]; fromMs: number } & Record<
+    "collectors" | "logged" | "dependsOn",
+    Set<string>
+  >;
 /** `fed` is all input that the collectors received, including span metrics. */
 type Ran = { records: Output; captured: Captured[]; fed: Feed[] };
 
 /** Throws CannotRun if there is no collector. */
 export async function runTest(file: TestFile, spec: TestSpec, snapshots: Snapshots, suite: Suite): Promise<Outcome> {
   const [fromMs, collectors, logged] = [Date.now(), new Set<string>(), new Set<string>()];
+  const dependsOn = new Set<string>();
   let finding: Finding;
   try {
-    const run = { ...suite, spec, feeds: await readFeeds(file, spec, fromMs), fromMs, collectors, logged };
+    const run = { ...suite, spec, feeds: await readFeeds(file, spec, fromMs), fromMs, collectors, logged, dependsOn };
     finding = await (suite.base === undefined ? check(run, snapshots) : compare(run, suite.base));
   } catch (error) {
     if (!(error instanceof CannotTest)) throw error;
     finding = { status: "error", problems: [error] };
   }
-  return { ...finding, collectors: [...collectors], logged: [...logged] };
+  return { ...finding, collectors: [...collectors], logged: [...logged], dependsOn: [...dependsOn] };
 }
 
 async function check(run: Run, snapshots: Snapshots): Promise<Finding> {
@@ -146,6 +150,7 @@ async function outputOf(run: Run, { config, release, notes }: Subject, isExact: 
   const captured = await runPipelines(graphOf(config, run.spec), run.spec, run.feeds, {
     run: (harness, requests) => {
       fed.push(...harness.entries.map(({ feed }) => feed));
+      for (const it of harness.dependsOn ?? []) run.dependsOn.add(it);
       return runHarness(harness, requests, { ...run, collector });
     },
     note,

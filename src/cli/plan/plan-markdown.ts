@@ -1,7 +1,7 @@
 /** A plan as Markdown of a limited size: the effect on the data, risks, then fleets, then diffs. What does not fit is cut from the end. */
 import { gatesTitle, moveText } from "../../client/risk-text.ts";
 import { plural } from "../../domain/plural.ts";
-import { effectLines } from "../forecast/forecast-text.ts";
+import { effectLines, noteLines } from "../forecast/forecast-text.ts";
 import { diffBlock, inline, tableRow } from "./markdown.ts";
 import {
   DISCLAIMER,
@@ -80,7 +80,7 @@ function forecastParts({ forecast = [] }: PlanPreview, maxBytes: number): string
     .flatMap((it) => [
       `- **${inline(`Fleet ${it.fleet}`)}**`,
       ...effectLines(it).map((line) => `  ${item(line)}`),
-      ...it.notes.map(({ message }) => `  - <sub>${inline(message)}</sub>`),
+      ...noteLines(it).map((line) => `  - <sub>${inline(line)}</sub>`),
     ]);
   return lines.length === 0 ? [] : [...titled("Effect on the data", bounded(lines, maxBytes)), "\n### Rollouts"];
 }

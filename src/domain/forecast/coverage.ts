@@ -7,6 +7,7 @@ import { receiversOf, type Revisions, type RunPlan } from "./plan-runs.ts";
 import { endsOf, keyOf } from "./routes.ts";
 import { isSampler, type Step } from "./stand-ins.ts";
 import { namesText, type Finding } from "./comparison.ts";
+import { stubFindings } from "./stub-readers.ts";
 
 type Steps = Record<"before" | "after", ReadonlyMap<string, Step>>;
 
@@ -31,6 +32,7 @@ export function coverageOf(
   const ids = (all: readonly { id: string }[]): string[] => all.map(({ id }) => id);
   return {
     effects: [
+      ...stubFindings(revisions, steps),
       ...note("masking_changed", ids(masks), (list) => `masking changes in ${list}`),
       ...note(
         "step_not_run",
@@ -58,7 +60,7 @@ export function coverageOf(
       ...note(
         "receiver_not_run",
         [...editedReceivers(revisions, runs), ...ids(limiters)],
-        (list) => `Changes to ${list} are not in the forecast.`,
+        (list) => `the effect of the change to ${list} is unknown, because a forecast does not apply those settings`,
       ),
     ],
   };

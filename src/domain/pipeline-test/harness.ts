@@ -2,7 +2,7 @@
  * Plans what a collector runs for a test: the pipelines that the input reaches, between receivers and exporters of our
  * own. Only listed components are copied, so `service.telemetry` and other extensions never reach the collector.
  */
-import { rowOf } from "../collector/id.ts";
+import { rowOf, typeOf } from "../collector/id.ts";
 import { buffers, keptHeaders } from "../collector/steps.ts";
 import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import { isSpanMetrics } from "./components.ts";
@@ -33,6 +33,8 @@ export type Harness = {
   headers?: ReadonlyMap<string, OutgoingHeaders>;
   /** How the run differs from a host's. */
   notes: string[];
+  /** The stubs and the receivers' settings on which a host's result may depend. */
+  dependsOn?: string[];
 };
 
 /** Effectively unlimited. The configured size limits only produce a note, because tests send JSON and hosts may not. */
@@ -73,6 +75,12 @@ export function planHarness(graph: Graph, spec: TestSpec, feeds: readonly Feed[]
       processors: pipeline.processors.flatMap((id) => processors.get(id)?.runsAs ?? []),
     })),
     headers,
+    dependsOn: [
+      ...receivers.filter(hasUnappliedSettings).map(({ entry }) => `the settings of receiver ${entry.feed.receiver}`),
+      ...[...processors.keys(), ...used("exporters").filter((id) => graph.connectors.has(id))]
+        .filter((id) => isStubbed(spec, id) || rowOf("processors", id).test === "stubbed")
+        .map((id) => `the stubbed ${id}`),
+    ],
     notes: [
       ...omissions(graph, spec, routes),
       ...new Set(replaced.flatMap(notesOf)),
@@ -81,6 +89,14 @@ export function planHarness(graph: Graph, spec: TestSpec, feeds: readonly Feed[]
       ),
     ],
   };
+}
+
+type Receiver = { entry: Entry; replaced: Replacement[] };
+
+/** Only OTLP and lines have a rule for each setting. Any setting of another receiver may drop or change its data. */
+function hasUnappliedSettings({ entry: { feed }, replaced }: Receiver): boolean {
+  const hasRules = feed.lines !== undefined || typeOf(feed.receiver) === "otlp";
+  return replaced.some((it) => (hasRules ? notesOf(it) : Object.keys(it.onHost)).length > 0);
 }
 
 /** Processors that get the same feeds share one measurement of them. */
@@ -112,13 +128,7 @@ export function otlpEntry(
   };
 }
 
-function receiverOf(
-  graph: Graph,
-  spec: TestSpec,
-  feed: Feed,
-  index: number,
-  pipelines: readonly Pipeline[],
-): { entry: Entry; replaced: Replacement[] } {
+function receiverOf(graph: Graph, spec: TestSpec, feed: Feed, index: number, pipelines: readonly Pipeline[]): Receiver {
   const { receiver: id } = feed;
   if (feed.lines === undefined)
     return {

@@ -214,3 +214,18 @@ describe("outgoing headers", () => {
     ]);
   });
 });
+
+test.each([
+  [
+    "receivers: {prometheus: {config: {scrape_configs: []}}}",
+    "input: {prometheus: {metrics: [{name: a}]}}",
+    ["prometheus"],
+  ],
+  [fileLog(""), lines("lines: a, file: /other"), ["filelog"]],
+  [EXTRACT, LOG, ["k8sattributes"]],
+  [processor("geoip: {}"), `${LOG}, stubs: {geoip: {}}`, ["geoip"]],
+  [fileLog(""), lines(), []],
+  [processor("batch: {}"), LOG, []],
+])("a test of %s with %s depends on %j", (components, fields, ids) => {
+  expect(prepare(components, fields).harness.dependsOn).toEqual(ids.map((id) => expect.stringContaining(id)));
+});

@@ -48,6 +48,8 @@ export type Step = Common & {
   batchesBy?: string;
   /** It chooses which items pass. */
   selects?: "byRule" | "bySampling";
+  /** An attribute that its settings name may be the resource's, although they do not say so. */
+  readsResource?: true;
   /** The pipelines to which a connector passes items as they are. Other connectors make new data. */
   passes?: "toAll" | "toSome";
   /** It refuses items instead of dropping them, and the receivers count that. */

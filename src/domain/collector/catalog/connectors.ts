@@ -1,7 +1,7 @@
 import type { Rows, Step } from "./columns.ts";
 
 export const connectors: Rows<Step> = {
-  count: { test: "runs", deltas: "makes" },
+  count: { test: "runs", deltas: "makes", readsResource: true },
   datadog: { test: "needsHost" },
   exceptions: { test: "runs" },
   failover: { test: "runs", passes: "toSome" },
@@ -10,10 +10,15 @@ export const connectors: Rows<Step> = {
   metrics_as_logs: { renamed: "0.153.0" },
   otlp_json: { test: "runs", renamed: "0.152.0" },
   round_robin: { test: "runs", passes: "toSome", renamed: "0.152.0" },
-  routing: { test: "runs", passes: "toSome" },
+  routing: { test: "runs", passes: "toSome", readsResource: true },
   service_graph: { test: "emitsLate", buffer: { ms: 60_000, setBy: "metrics_flush_interval" }, renamed: "0.151.0" },
   signal_to_metrics: { test: "runs", deltas: "makes", renamed: "0.146.0" },
   slow_sql: { renamed: "0.152.0" },
-  span_metrics: { test: "runsApart", buffer: { ms: 60_000, setBy: "metrics_flush_interval" }, renamed: "0.151.0" },
-  sum: { test: "runs", deltas: "makes" },
+  span_metrics: {
+    test: "runsApart",
+    buffer: { ms: 60_000, setBy: "metrics_flush_interval" },
+    renamed: "0.151.0",
+    readsResource: true,
+  },
+  sum: { test: "runs", deltas: "makes", readsResource: true },
 };
