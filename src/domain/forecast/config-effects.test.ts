@@ -135,6 +135,7 @@ const EFFECTS: [Edit, ...string[]][] = [
   ],
   [["100", '"${file:/etc/size}"'], "new_reference hosts need the file /etc/size"],
   [["hidden3", "hidden7?key=hidden8"], "destination_changed otlphttp/main: endpoint changes"],
+  [["hidden5", "hidden5, encoding: otlp_json"], "encoding_changed kafka: logs.encoding is set to otlp_json"],
   [["hidden5", "hidden7"], "destination_changed kafka: logs.topic changes"],
   [
     ["backend.example", "hidden7:hidden8@other.example:4318"],
@@ -159,7 +160,11 @@ const EFFECTS: [Edit, ...string[]][] = [
     "receiver_narrowed receiver otlp: grpc listens on 0.0.0.0:5317 instead of 0.0.0.0:4317",
   ],
   [[", http: }", "}"], "receiver_narrowed receiver otlp: http no longer listens on localhost:4318"],
-  [["[otlp, filelog]", "[otlp]"], "receiver_removed receiver filelog no longer collects logs"],
+  [
+    ["[otlp, filelog]", "[otlp]"],
+    "receiver_removed receiver filelog no longer collects logs",
+    "receiver_narrowed receiver filelog no longer reads file patterns /var/log/a.log, /var/log/b.log",
+  ],
   [
     ["[otlp, filelog]", "[otlp]", ...pipeline("logs/b: {receivers: [filelog], exporters: [kafka]}")],
     "route_removed logs from filelog no longer reach otlphttp/main",
@@ -234,4 +239,35 @@ it.each([
   const service = { pipelines: { logs: { receivers: ["file_log"], exporters: ["debug"] } } };
   const config = (it: string): PlainMap => ({ receivers: { file_log: { include: [it] } }, service });
   expect(configEffects(config(before), config(after)).length === 0).toBe(isKept);
+});
+
+function reading(text: string): PlainMap {
+  const receivers = parse(`{${text}}`) as PlainMap;
+  return { receivers, service: { pipelines: { logs: { receivers: Object.keys(receivers), exporters: ["debug"] } } } };
+}
+const jobs = (targets: Record<string, string>): string =>
+  `prometheus: {config: {scrape_configs: [${Object.entries(targets)
+    .map(([job, all]) => `{job_name: ${job}, static_configs: [{targets: [${all}]}]}`)
+    .join()}]}}`;
+
+it.each([
+  [jobs({ web: "h:1", db: "h:1" }), jobs({ web: "h:1" }), [/job db$/, /h:1.*db/]],
+  [jobs({ web: "h:1, h:2" }), jobs({ web: "h:1, h:3" }), [/target h:2.*web/]],
+  [jobs({ web: "localhost:1" }), jobs({ db: "h:2", web: "127.0.0.1:1" }), []],
+  ["journald: {units: [web, ssh]}", "journald: {units: [web.service, sshd]}", [/unit ssh$/]],
+  ["journald: {units: [a, b, c, d, e, f]}", "journald: {units: [f]}", [/a, b, c, d$/, / e$/]],
+  ["journald: {units: [ssh]}", "journald: {}", []],
+  ["journald: {}", "journald: {units: [ssh]}", [/only unit ssh$/]],
+  ["journald: {units: [a, b]}", "journald: {units: [a]}, journald/b: {units: [b]}", []],
+  ["kafka: {topic: a, traces: {topic: b}}", "kafka: {logs: {topics: [a]}}", []],
+  ["kafka: {logs: {topics: [a, b]}}", "kafka: {logs: {topics: [a]}}", [/topic b$/]],
+  ["hostmetrics: {scrapers: {cpu: , disk: }}", "host_metrics: {scrapers: {cpu: }}", [/scraper disk$/]],
+  ["filelog: {include: [/a/*]}", "filelog: {include: [/a/*], exclude: [/a/b]}", [/\/a\/b$/]],
+  ["own: {endpoints: ['https://u:hidden@h/hidden?hidden', 'u:hidden@tcp(h)/']}", "own: {endpoint: i}", [/ h\/…, …$/]],
+  ["own: {topic: 'amqp://u:hidden@h'}", "own: {topic: b}", [/topic amqp/]],
+])("names the sources that are lost from %s to %s", (before, after, patterns) => {
+  const effects = configEffects(reading(before), reading(after));
+  const lost = effects.flatMap(({ code, message }) => (code === "receiver_narrowed" ? message : []));
+  expect(lost).toEqual(patterns.map((it) => expect.stringMatching(it)));
+  expect(JSON.stringify(effects)).not.toContain("hidden");
 });

@@ -1,13 +1,13 @@
 /**
  * What a change does to the data, according to the two configurations alone. The messages go into pull request
- * comments, so they have names, hosts and ports, and no other value.
+ * comments, so they have the names of components, sources and encodings, hosts and ports, and no other value.
  */
 import { settingAt, usedComponents, wiringOf, type Wiring } from "../collector/config.ts";
 import { referencesOf } from "../diagnostics/references.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { listText } from "../plural.ts";
 import type { ConfigEffect } from "./fact-effects.ts";
-import { narrowedFiles } from "./file-patterns.ts";
+import { lostSources } from "./lost-sources.ts";
 import { signalEffects, type SignalEffect } from "./signal-effects.ts";
 
 export type { ConfigEffect };
@@ -26,7 +26,7 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
       const names = listText([...new Set(same.map(({ signal }) => signal))]);
       return same.slice(0, 1).map((it) => ({ code: it.code, message: textOf(it, names) }));
     }),
-    ...narrowedFiles(before, after),
+    ...lostSources(old, now),
     ...addedReferences(old, now).map((reference) => ({ code: NEW_REFERENCE, message: needText(reference) })),
   ];
 }

@@ -6,7 +6,7 @@ import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { certaintyOfHeader, certaintyOfName, isConnectionKey, isHeadersKey, isSecretField } from "../secrets/names.ts";
 import { valueAt } from "../value-at.ts";
 
-export type FactKind = "destination" | "tenant" | "header" | "credentials" | "tls_off" | "tls_unverified";
+export type FactKind = "destination" | "tenant" | "header" | "encoding" | "credentials" | "tls_off" | "tls_unverified";
 /** `label` and `shown` may appear in a message. `value` can be a secret, so it is only compared. */
 export type Fact = { kind: FactKind; label: string; value: string; shown?: string | undefined };
 
@@ -52,6 +52,8 @@ function settingFacts(path: readonly string[], value: string): Fact[] {
   if (/^(?:max|min|num)_|^(?:true|false)$/.test(key) || /^(?:true|false)$/.test(value)) return [];
   if (certaintyOfName(key) !== undefined || isSecretField(parent, key) || LOGIN.test(key))
     return [{ kind: "credentials", label, value }];
+  if (key === "encoding")
+    return [{ kind: "encoding", label, value, shown: /^[a-z][a-z\d_/-]{0,23}$/.test(value) ? value : undefined }];
   if (ENDPOINT.test(key) && key !== "proxy_url") {
     const { scheme, user, place, shown } = addressOf(value);
     return [

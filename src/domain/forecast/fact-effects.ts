@@ -7,6 +7,7 @@ const CODES: Record<FactKind, string> = {
   destination: "destination_changed",
   tenant: "tenant_changed",
   header: "header_changed",
+  encoding: "encoding_changed",
   credentials: "credentials_changed",
   tls_off: "tls_disabled",
   tls_unverified: "tls_disabled",

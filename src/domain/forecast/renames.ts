@@ -40,7 +40,7 @@ export const terminalsOf = (wiring: Wiring, kind: Kind, signal?: string): Termin
       facts,
       listeners,
       place: `${type} ${place}`,
-      identity: `${type} ${place} ${factsKey(facts.filter((it) => it.kind !== "destination"))}`,
+      identity: `${type} ${place} ${factsKey(facts.filter((it) => it.kind !== "destination" && it.kind !== "encoding"))}`,
       settings: `${type} ${canonicalJson(settings)}`,
       signals: signals.toSorted().join(),
     };

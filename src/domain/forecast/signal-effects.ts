@@ -57,7 +57,7 @@ export function signalEffects(old: Wiring, now: Wiring, signal: string): SignalE
 function exporterEffects({ before, after, pairs }: Sides): SignalEffect[] {
   const kept = new Set([...pairs.values()].map(({ identity }) => identity));
   const named = ({ id, facts }: Terminal): string => {
-    const hosts = hostsText(facts);
+    const hosts = hostsText(facts.filter(({ kind }) => kind === "destination"));
     return hosts === undefined ? id : `${id} (${hosts})`;
   };
   return [
@@ -100,13 +100,10 @@ function receiverEffects(old: Terminal, heirs: readonly Terminal[]): SignalEffec
         now === undefined ? `no longer listens on ${shown}` : `listens on ${now.shown} instead of ${shown}`;
       return { code: "receiver_narrowed", message: `receiver ${heir.id}: ${`${protocol} ${change}`.trim()}` };
     });
-  const credentials = (all: readonly Terminal[]) =>
-    all.flatMap(({ facts }) => facts.filter(({ kind }) => kind === "credentials"));
+  const compared = (all: readonly Terminal[]) =>
+    all.flatMap(({ facts }) => facts.filter(({ kind }) => kind === "credentials" || kind === "encoding"));
   const isSameSource = old.listeners.length > 0 || heirs.length === 1;
-  return [
-    ...narrowed,
-    ...(isSameSource ? factEffects(`receiver ${heir.id}`, credentials([old]), credentials(heirs)) : []),
-  ];
+  return [...narrowed, ...(isSameSource ? factEffects(`receiver ${heir.id}`, compared([old]), compared(heirs)) : [])];
 }
 
 /** Compares by destination, because two exporters can have the same one. Added and removed exporters have their own effect. */

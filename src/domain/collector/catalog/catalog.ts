@@ -5,6 +5,7 @@ import { exporters } from "./exporters.ts";
 import { extensions } from "./extensions.ts";
 import { processors } from "./processors.ts";
 import { receivers } from "./receivers.ts";
+import { USUAL_SOURCES } from "./sources.ts";
 
 export const REMOVALS_KNOWN_UP_TO = "0.161.0";
 
@@ -24,7 +25,7 @@ export const CATALOG: Catalog = { receivers, processors, exporters, connectors, 
  * excuses no missing data with a delay, and blocks no update with a guessed port.
  */
 export const UNKNOWN: RowOf = {
-  receivers: { listens: {}, isHostBound: false, scrapeMinutes: 0, sample: "application" },
+  receivers: { listens: {}, isHostBound: false, scrapeMinutes: 0, sample: "application", reads: USUAL_SOURCES },
   processors: { listens: {}, test: "unknown" },
   connectors: { listens: {}, test: "unknown" },
   exporters: { listens: {}, sendsTo: "anywhere", blind: [] },

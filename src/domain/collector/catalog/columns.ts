@@ -21,6 +21,17 @@ export type Common = {
   exposes?: string;
 };
 
+/** One kind of thing that a receiver reads. */
+export type Source = {
+  /** The settings that list them, as values or as a map's keys. A path leads through lists. */
+  at: readonly string[];
+  /** The settings that exclude some. */
+  except?: readonly string[];
+  form?: "address" | "glob" | "unit";
+  /** What it reads without a setting, if anything. */
+  otherwise?: "all" | "default";
+};
+
 export type Receiver = Common & {
   /** It reads its own host or polls configured targets, so its traffic cannot move to another host. */
   isHostBound: boolean;
@@ -28,6 +39,8 @@ export type Receiver = Common & {
   scrapeMinutes: number;
   /** The data that a forecast assumes if it has no sample. */
   sample: "application" | "hostLogs" | "hostScrapers" | "targets" | "pods" | "cluster";
+  /** By their noun. */
+  reads: Readonly<Record<string, Source>>;
   readsLines?: true;
   makesDeltas?: true;
   /** It never receives anything. */

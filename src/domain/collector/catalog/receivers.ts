@@ -1,11 +1,16 @@
 import { tcp, udp, type Receiver, type Rows } from "./columns.ts";
+import { JOURNAL_SOURCES, SCRAPE_SOURCES } from "./sources.ts";
 
 export const receivers: Rows<Receiver> = {
   active_directory_ds: { isHostBound: true },
   aerospike: { isHostBound: true },
   apache: { isHostBound: true },
   apache_spark: { isHostBound: true, renamed: "0.154.0" },
-  aws_cloudwatch: { isHostBound: true, renamed: "0.156.0" },
+  aws_cloudwatch: {
+    isHostBound: true,
+    renamed: "0.156.0",
+    reads: { "log group": { at: ["logs.groups.named"], otherwise: "default" } },
+  },
   aws_lambda: { renamed: "0.152.0" },
   awscontainerinsightreceiver: { isHostBound: true },
   awsecscontainermetrics: { isHostBound: true },
@@ -54,7 +59,7 @@ export const receivers: Rows<Receiver> = {
     isHostBound: true,
     removed: ["0.154.0", "run the JMX Scraper as its own process, and send to the otlp receiver"],
   },
-  journald: { isHostBound: true, sample: "hostLogs" },
+  journald: { isHostBound: true, sample: "hostLogs", reads: JOURNAL_SOURCES },
   k8s_cluster: { isHostBound: true, sample: "cluster" },
   k8s_events: { isHostBound: true },
   k8s_objects: { isHostBound: true, renamed: "0.151.0" },
@@ -80,7 +85,7 @@ export const receivers: Rows<Receiver> = {
   otlp_json_file: { isHostBound: true, renamed: "0.154.0" },
   podman_stats: { isHostBound: true },
   postgresql: { isHostBound: true },
-  prometheus: { isHostBound: true, scrapeMinutes: 1, sample: "targets" },
+  prometheus: { isHostBound: true, scrapeMinutes: 1, sample: "targets", reads: SCRAPE_SOURCES },
   prometheus_exec: { removed: ["0.86.0", "run the program as a service, and scrape it with the prometheus receiver"] },
   prometheus_remote_write: { listens: { endpoint: tcp(9090) }, renamed: "0.148.0" },
   prometheus_simple: { isHostBound: true },
