@@ -64,9 +64,9 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     [
       "a 401 beside the declared removal of a vendor",
       () => ({ token: "unknown", hasVendor: false, dataFlow: RETIRED }),
-      /otlp_http .* to 0\/s; \d+\/s fail/,
+      /otlp_http failed .* → 0\/s/,
     ],
-    ["a sampler that drops everything", () => ({ processors: [SAMPLER, "batch"] }), /otlp_http .* to 0\/s; .*100%/],
+    ["a sampler that drops everything", () => ({ processors: [SAMPLER, "batch"] }), /otlp_http .* → 0\/s; .*drops all/],
   ])(
     "stops %s at the canary and reverts it, and data flows again",
     async (name, change, finding) => {

@@ -70,7 +70,7 @@ it("puts hosts that do not deliver first, and notifies only of changes", async (
   for (const { uid, hostName, why } of await list("fleet=flow")) {
     const { verdict, says } = await get<Schemas["Explanation"]>(`/agents/${uid}/explain`);
     const isBad = hostName === "never" || hostName === "stopped";
-    expect([verdict, says.includes("as desired"), /^not delivering .* otlp fails/.test(why)], hostName).toEqual([
+    expect([verdict, says.includes("as desired"), /^not delivering .* otlp failed/.test(why)], hostName).toEqual([
       isBad ? "unhealthy" : "in_sync",
       !isBad,
       isBad,
