@@ -67,7 +67,7 @@ describe.skipIf(cannotBoot).concurrent("two hosts of one token", () => {
     expect(await lost.collector()).toMatchObject({ connected: false, remoteConfig: { hash: before } });
     await kept.run(SEND_LOG);
     const stalled = await kept.explain(({ verdict }) => verdict === "unhealthy");
-    expect(stalled.says).toMatch(/^pair-kept is not delivering data .*otlp_http failed to send all of its logs$/);
+    expect(stalled.says).toMatch(/^pair-kept is not delivering data .*otlp_http failed to send any logs$/);
 
     await operator("myrctl tokens reopen pair");
     await lost.run(ENROLL, token);

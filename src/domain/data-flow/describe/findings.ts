@@ -53,7 +53,7 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   receiver_added: (it) => `the new receiver ${it.id} adds ${it.growth} to the ${it.signal}`,
   traces_evicted: (it) => `tail sampling dropped ${it.lost} before its decision, because num_traces is too small`,
   processor_drops: (it) => `${it.id} drops ${it.lost}${it.usual}`,
-  export_fails: (it) => `${it.id} failed to send ${it.lost}${it.to}${it.sent}`,
+  export_fails: (it) => `${it.id} failed to send ${it.measured === 0 ? `any ${it.signal}` : it.lost}${it.to}${it.sent}`,
   queue_grows: (it) =>
     `${it.id} ${it.measured === 0 ? "cannot send" : "is behind with"} its ${it.signal}${it.to}, and queues them${it.sent}`,
   output_fell: (it) =>
