@@ -6,7 +6,7 @@ import { SAMPLE_LIMITS } from "../../domain/sampling/limits.ts";
 
 const POLL_MS = 1_000;
 const MOST_REFUSALS = 3;
-const MOST_DELAYS = 3;
+const MOST_DELAYS = 4;
 
 /** The result still has `retryAfterSeconds` if the host has delayed the sample too often. */
 export async function startSample(
@@ -15,14 +15,24 @@ export async function startSample(
   request: { publicKey: string; seconds: number; host?: string; reason?: string },
   say: (text: string) => void,
 ): Promise<StartedSample> {
-  for (let [delays, body] = [0, request]; ; delays++) {
-    const it = await answered(api.POST("/api/v1/fleets/{name}/samples", { params: { path: { name } }, body }));
+  const post = (more: { warn?: boolean; host?: string }): Promise<StartedSample> =>
+    answered(api.POST("/api/v1/fleets/{name}/samples", { params: { path: { name } }, body: { ...request, ...more } }));
+  let it = await post({ warn: true }).catch((error: unknown) => {
+    // An older server rejects the field.
+    if (error instanceof ApiProblem && error.problem.status === 400) return post({});
+    throw error;
+  });
+  for (let delays = 0; ; delays++) {
     if (it.retryAfterSeconds === null || delays === MOST_DELAYS) return it;
+    const { costs = [] } = it;
+    for (const cost of costs) say(`warning: at each of the two reloads, ${cost}.`);
     say(
-      `${it.hostName} has queued data. Waiting ${it.retryAfterSeconds} s, so that its reload loses no batch that awaits a retry.`,
+      costs.length > 0
+        ? `The sample on ${it.hostName} starts in ${it.retryAfterSeconds} s. Press Ctrl-C to cancel.`
+        : `${it.hostName} has queued data. Waiting ${it.retryAfterSeconds} s, so that its reload loses no batch that awaits a retry.`,
     );
     await sleep(it.retryAfterSeconds * 1_000);
-    body = { ...request, host: it.host };
+    it = await post({ host: it.host });
   }
 }
 

@@ -10,6 +10,7 @@ export const sampleRequest = z.strictObject({
   seconds: sampleSeconds.default(SAMPLE_LIMITS.seconds.usual),
   host: uid.optional().describe("The UID of the collector or updater to use, instead of the busiest host."),
   reason: commandBody.unwrap().unwrap().shape.reason,
+  warn: z.boolean().optional().describe("If the reloads have `costs`, return them without starting the sample."),
 });
 export type SampleRequest = z.output<typeof sampleRequest>;
 
@@ -19,11 +20,15 @@ export const startedSample = z.object({
   hostName: z.string(),
   seconds: z.int(),
   unsampled: z.array(z.string()).describe("Traffic that only other consenting hosts have, such as `logs from otlp`."),
+  costs: z
+    .array(z.string())
+    .optional()
+    .describe("What each reload does to the data, by component. Older updaters report none."),
   retryAfterSeconds: z
     .int()
     .nullable()
     .describe(
-      "If set, the sample has not started, because the host must first watch its exporters' queues. Repeat the request for this host after that time.",
+      "If set, the sample has not started, because of `warn`, or because the host must first watch its exporters' queues. Repeat the request for this host after that time, without `warn`.",
     ),
 });
 export type StartedSample = z.output<typeof startedSample>;

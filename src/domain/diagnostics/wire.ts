@@ -49,7 +49,13 @@ const request = z.discriminatedUnion("kind", [
   }),
   z.object({ kind: z.literal("failure_logs"), lastMs: z.number().min(0) }),
   z.object({ kind: z.literal("reload") }),
-  z.object({ kind: z.literal("sample"), seconds: sampleSeconds, publicKey: samplePublicKey }),
+  /** With `warn`, a sample whose reloads have costs does not start. */
+  z.object({
+    kind: z.literal("sample"),
+    seconds: sampleSeconds,
+    publicKey: samplePublicKey,
+    warn: z.boolean().optional(),
+  }),
   /** `sample` is the ID of the request that started it. */
   z.object({ kind: z.literal("sample_part"), sample: z.guid(), part: z.int().min(0) }),
 ]);
@@ -66,7 +72,11 @@ const response = z.discriminatedUnion("kind", [
   /** `problem`: why the collector is not healthy yet. */
   z.object({ kind: z.literal("reload"), problem: text.nullable() }),
   /** With `retryAfterSeconds`, the sample has not started. */
-  z.object({ kind: z.literal("sample"), retryAfterSeconds: z.int().min(1).max(300).optional() }),
+  z.object({
+    kind: z.literal("sample"),
+    retryAfterSeconds: z.int().min(1).max(300).optional(),
+    costs: z.array(text).max(SAMPLE_LIMITS.costs).optional(),
+  }),
   /** `parts` is null while the sample is being recorded. */
   z.object({
     kind: z.literal("sample_part"),

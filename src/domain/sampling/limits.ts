@@ -6,6 +6,7 @@ export const SAMPLE_LIMITS = {
   bytes: 16 * 1024 ** 2,
   partBytes: 256 * 1024,
   parts: 80,
+  costs: 50,
   /** How long the updater keeps a finished sample in memory. */
   keptMs: 120_000,
 } as const;

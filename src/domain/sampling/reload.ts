@@ -1,7 +1,6 @@
 /** When a reload of the collector would lose or repeat more than a moment's data. */
-import { lineReadingOf } from "../data-flow/components.ts";
-import { topologyOf } from "../data-flow/topology.ts";
-import { isEmpty, keepsUp } from "../data-flow/queue.ts";
+import { fillOf, isEmpty, keepsUp } from "../data-flow/queue.ts";
+import { isTap } from "./limits.ts";
 import { valueAt } from "../value-at.ts";
 
 export type Queue = Parameters<typeof keepsUp>[0][number] & { id: string; signal: string };
@@ -49,9 +48,12 @@ export function logsRetries(config: unknown): boolean {
   return /^(?:info|debug)$/i.test(String(level)) && [paths].flat().some((it) => it === "stderr" || it === "stdout");
 }
 
-/** The receivers that send all their files again after each reload. */
-export const rereadingReceivers = (config: unknown): string[] =>
-  [...new Set(topologyOf(config).inputs.map(({ id }) => id))].filter((id) => {
-    const settings = valueAt(config, ["receivers", id]);
-    return lineReadingOf(settings).rereads && valueAt(settings, ["delete_after_read"]) !== true;
-  });
+/** An exporter without a queue retries in its caller. A reload waits for that, with all receivers closed. */
+export const retryingInCaller = (
+  failedAtMs: ReadonlyMap<string, number>,
+  queues: readonly Queue[],
+  nowMs: number,
+): string[] =>
+  [...failedAtMs].flatMap(([id, atMs]) =>
+    nowMs - atMs >= RETRIED_MS || isTap(id) || queues.some((it) => it.id === id && fillOf(it) !== null) ? [] : id,
+  );

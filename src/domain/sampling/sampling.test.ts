@@ -10,7 +10,7 @@ import { isTap } from "./limits.ts";
 import { maskRequest } from "./mask.ts";
 import { Reservoir, servicesIn } from "./reservoir.ts";
 import { withoutTap, withTap } from "./tap.ts";
-import { keptUpAfter, logsRetries, queueStateOf, reloadDelayMs, rereadingReceivers, type KeptUp } from "./reload.ts";
+import { keptUpAfter, logsRetries, queueStateOf, reloadDelayMs, type KeptUp } from "./reload.ts";
 
 describe("the tap", () => {
   const pipelines = {
@@ -162,16 +162,4 @@ test("a queue that moves is refused if it is long, or if its exporter retries", 
   expect(states.map(({ waiting }) => waiting)).toEqual([[], ["out"], ["out"]]);
   const settings = [{}, { level: "INFO" }, { level: "warn" }, { output_paths: ["/var/log/own"] }];
   expect(settings.map((logs) => logsRetries({ service: { telemetry: { logs } } }))).toEqual([true, true, false, false]);
-});
-
-test("only a used receiver without stored offsets would send its files again", () => {
-  const all = { start_at: "beginning" };
-  const receivers = {
-    "file_log/a": all,
-    "file_log/b": { ...all, storage: "file_storage" },
-    "file_log/c": {},
-    "file_log/d": all,
-  };
-  const logs = { receivers: ["file_log/a", "file_log/b", "file_log/c"], exporters: ["debug"] };
-  expect(rereadingReceivers({ receivers, service: { pipelines: { logs } } })).toEqual(["file_log/a"]);
 });

@@ -17,7 +17,7 @@ const CONFIG = stringify({
   service: { pipelines: { logs: { receivers: ["otlp"], exporters: ["debug"] } } },
 });
 const log = { info: () => undefined };
-const EMPTY_QUEUES = { check: async () => ({ waiting: [], delayMs: 0 }) } as unknown as QueueWatch;
+const EMPTY_QUEUES = { check: async () => ({ delayMs: 0 }) } as unknown as QueueWatch;
 
 test.each<[string, string[]]>([
   ["batch|queue_batch", ["batch"]],

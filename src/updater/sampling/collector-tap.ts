@@ -4,7 +4,6 @@
  * so the tap outlives neither.
  */
 import { dirname, join } from "node:path";
-import { parse } from "yaml";
 import { z } from "zod";
 import { withoutTap } from "../../domain/sampling/tap.ts";
 import { readForeignFile, TEMPORARY } from "../disk/files.ts";
@@ -14,8 +13,6 @@ import { runningId } from "../../domain/updater/collector-runs.ts";
 import type { CollectorLaunch } from "../install/collector-launch.ts";
 import type { HostDeps } from "../install/install-deps.ts";
 import { rejectionOf } from "../install/preflight.ts";
-import { rereadingReceivers } from "../../domain/sampling/reload.ts";
-import { listText } from "../../domain/plural.ts";
 import type { QueueWatch } from "./queue-watch.ts";
 
 export type TapDeps = {
@@ -61,18 +58,12 @@ export class CollectorTap {
     const { folder, collectorPath } = this.deps;
     const [run, binaryPath] = [await this.run(), await collectorPath()];
     if (run === undefined || binaryPath === undefined) return { reason: "no collector is running" };
-    const rereading = rereadingReceivers(parse(config, { logLevel: "silent" }));
-    if (rereading.length > 0)
-      return {
-        reason: `${listText(rereading)} would send all files again after each reload; set storage to a file_storage extension`,
-      };
     await writeState(folder, MARKER_FILE, { run: "" });
     const tapped = await this.firstValid(choices, binaryPath);
     if (typeof tapped !== "string") return tapped;
     await this.untilStarted();
-    const { waiting, delayMs } = await this.queues.check();
-    if (waiting.length > 0)
-      return { reason: `${listText(waiting)} has queued data for its backend, which a reload could lose` };
+    const { reason, delayMs } = await this.queues.check();
+    if (reason !== undefined) return { reason };
     if (delayMs > 0) return { delayMs };
     if ((await this.run()) !== run || (await this.config()) !== config)
       return { reason: "the collector or its configuration has just changed" };

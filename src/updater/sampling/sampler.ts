@@ -1,8 +1,10 @@
 /** Records one sample at a time. It ends automatically, and the data is only ever in memory. */
 import type { HostRequest, HostResponse } from "../../domain/diagnostics/wire.ts";
 import { SAMPLE_LIMITS } from "../../domain/sampling/limits.ts";
+import { reloadCosts, whyNoReload } from "../../domain/sampling/reload-costs.ts";
 import { BATCHERS, withTap, type Tapped } from "../../domain/sampling/tap.ts";
 import { encryptorFor, type Encrypt } from "../../net/sample-envelope.ts";
+import { parseConfig } from "../install/collector-launch.ts";
 import { CollectorTap, type NotAdded, type TapDeps } from "./collector-tap.ts";
 import { openListener, type Listener } from "./listener.ts";
 import { CHECK_EVERY_MS, QueueWatch, type ReadQueues } from "./queue-watch.ts";
@@ -20,6 +22,8 @@ type RequestOf<K> = Extract<HostRequest, { kind: K }>;
 type Recording = { id: string; seconds: number; tapped: Tapped; listener: Listener; encrypt: Encrypt };
 
 const POLL_MS = 500;
+/** The time that a user has to read the costs and cancel. */
+const WARNING_SECONDS = 10;
 /** How late the repeated request may come. */
 const FOLLOW_LONGER_MS = 30_000;
 
@@ -50,11 +54,11 @@ export class Sampler {
     await this.busy;
   }
 
-  async start(id: string, { seconds, publicKey }: RequestOf<"sample">): Promise<HostResponse> {
+  async start(id: string, request: RequestOf<"sample">): Promise<HostResponse> {
     if (this.busy !== undefined) return refused("another sample is being recorded, or waits for its last reload");
-    const encrypt = encryptorFor(publicKey);
+    const encrypt = encryptorFor(request.publicKey);
     const started = Promise.withResolvers<HostResponse>();
-    this.occupy(this.sample({ id, seconds, encrypt }, started.resolve).catch(started.reject));
+    this.occupy(this.sample({ ...request, id, encrypt }, started.resolve).catch(started.reject));
     return await started.promise;
   }
 
@@ -70,13 +74,21 @@ export class Sampler {
     this.busy = work.finally(() => (this.busy = undefined));
   }
 
-  private async sample(it: Omit<Recording, "tapped" | "listener">, answer: (it: HostResponse) => void): Promise<void> {
+  private async sample(
+    it: RequestOf<"sample"> & Pick<Recording, "id" | "encrypt">,
+    answer: (it: HostResponse) => void,
+  ): Promise<void> {
     const listener = await openListener();
     try {
       const config = await this.tap.config();
       const choices = BATCHERS.flatMap((batcher) => withTap(config, listener.url, listener.token, batcher) ?? []);
       const [tapped] = choices;
       if (tapped === undefined) return answer(refused("the collector has no pipeline with a receiver"));
+      const reason = whyNoReload(parseConfig(config), await this.deps.launch());
+      if (reason !== undefined) return answer(refused(reason));
+      const costs = reloadCosts(parseConfig(config)).slice(0, SAMPLE_LIMITS.costs);
+      if (it.warn === true && costs.length > 0)
+        return answer({ kind: "sample", costs, retryAfterSeconds: WARNING_SECONDS });
       let notAdded: NotAdded | undefined = { reason: "an update is in progress" };
       await this.deps.whileIdle(async () => {
         notAdded = await this.tap.add(
@@ -86,7 +98,7 @@ export class Sampler {
       });
       if (notAdded !== undefined) return answer(await this.decline(notAdded));
       this.results.set(it.id, null);
-      answer({ kind: "sample" });
+      answer({ kind: "sample", costs });
       const added = await this.tap.config();
       await this.record({ ...it, tapped: choices.find(({ text }) => text === added) ?? tapped, listener });
     } finally {

@@ -6,6 +6,7 @@ import { problems } from "../../../domain/api-schemas/problem.ts";
 import * as schemas from "../../../domain/api-schemas/sample.ts";
 import { failure } from "../../../domain/errors.ts";
 import { chooseHost, type Choice } from "../../../domain/sampling/choose-host.ts";
+import { printable } from "../../../domain/secrets/logs.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { readCandidates, readSamplingFacts } from "../../../store/diagnostics/sample-hosts.ts";
 import { principalOf } from "../../auth/auth.ts";
@@ -54,7 +55,7 @@ export const sampleRoutes =
 async function startSample(
   deps: AskDeps,
   fleet: string,
-  { publicKey, seconds, host: only, reason }: schemas.SampleRequest,
+  { host: only, reason, ...asked }: schemas.SampleRequest,
   principal: string,
 ): Promise<schemas.StartedSample> {
   const { pool, now } = deps;
@@ -68,9 +69,10 @@ async function startSample(
     throw failure(code, { action: "take a sample on", ...detail });
   }
   const { host } = choice.candidate;
-  const question = { uid: host, request: { kind: "sample", seconds, publicKey } as const, principal, reason };
-  const { id, hostName, retryAfterSeconds = null } = await askUpdater<"sample">(deps, question);
-  return { id, host, hostName, seconds, unsampled: choice.unsampled, retryAfterSeconds };
+  const question = { uid: host, request: { kind: "sample", ...asked } as const, principal, reason };
+  const { id, hostName, costs = [], retryAfterSeconds = null } = await askUpdater<"sample">(deps, question);
+  const [{ seconds }, { unsampled }] = [asked, choice];
+  return { id, host, hostName, seconds, unsampled, costs: costs.map(printable), retryAfterSeconds };
 }
 
 const CONSENT =

@@ -69,6 +69,8 @@ export type Step = Common & {
   isLimiter?: true;
   /** It drops the first point of each series after a start. */
   warmsUp?: true;
+  /** What it does when a reload clears its memory, unless `warmsUp` says so. */
+  reloadCost?: string;
   deltas?: "makes" | "removes";
   /** When it starts a silent series again. */
   forgetsAfter?: [setting: string, otherwise: string];

@@ -11,11 +11,17 @@ export const connectors: Rows<Step> = {
   otlp_json: { test: "runs", renamed: "0.152.0" },
   round_robin: { test: "runs", passes: "toSome", renamed: "0.152.0" },
   routing: { test: "runs", passes: "toSome", readsResource: true },
-  service_graph: { test: "emitsLate", buffer: { ms: 60_000, setBy: "metrics_flush_interval" }, renamed: "0.151.0" },
+  service_graph: {
+    test: "emitsLate",
+    reloadCost: "loses its unsent counts, and starts at zero",
+    buffer: { ms: 60_000, setBy: "metrics_flush_interval" },
+    renamed: "0.151.0",
+  },
   signal_to_metrics: { test: "runs", deltas: "makes", renamed: "0.146.0" },
   slow_sql: { renamed: "0.152.0" },
   span_metrics: {
     test: "runsApart",
+    reloadCost: "loses its unsent counts, and starts at zero",
     buffer: { ms: 60_000, setBy: "metrics_flush_interval" },
     renamed: "0.151.0",
     readsResource: true,
