@@ -1,9 +1,10 @@
 /** What a component's settings say about its counters: when they move, and whether they prove a delivery. */
 import type { Blindness } from "../collector/catalog/columns.ts";
-import { durationAt, settingAt, textsAt, usedComponents } from "../collector/config.ts";
+import { durationAt, listAt, settingAt, textsAt, usedComponents } from "../collector/config.ts";
 import { rowOf, stepRowOf, typeOf } from "../collector/id.ts";
 import { bufferMs, selectionOf } from "../collector/steps.ts";
 import { isMap } from "../agents/config-compare.ts";
+import { parseDuration } from "../gitops/duration.ts";
 import { valueAt } from "../value-at.ts";
 
 export { bufferMs, typeOf };
@@ -21,11 +22,31 @@ export const readsLines = (id: string): boolean => rowOf("receivers", id).readsL
 
 export type FilePatterns = Record<"include" | "exclude", string[]>;
 
-/** The patterns of each file receiver that is in a pipeline. */
-export const filePatternsOf = (config: unknown): FilePatterns[] =>
-  usedComponents(config)
-    .filter(({ section, id }) => section === "receivers" && readsLines(id))
-    .map(({ settings }) => ({ include: textsAt(settings, "include"), exclude: textsAt(settings, "exclude") }));
+export type FileReceiver = FilePatterns & {
+  /** How many files it reads at once, and the age beyond which it ignores a file. */
+  batchFiles: number;
+  maxAgeMs: number;
+  /** A line of only spaces becomes a record. */
+  keepsSpaces: boolean;
+  /** It joins the parts into which a container runtime splits a long line. */
+  joinsParts: boolean;
+};
+
+/** Each file receiver that is in a pipeline. `expand` resolves the variables in a setting. */
+export const fileReceiversOf = (config: unknown, expand: (text: string) => string = String): FileReceiver[] =>
+  usedComponents(config).flatMap(({ section, id, settings }) => {
+    if (section !== "receivers" || !readsLines(id)) return [];
+    const text = (path: string): string => expand(String(settingAt(settings, path)));
+    const readsOnlyTop = settingAt(settings, "ordering_criteria.sort_by") !== undefined;
+    return {
+      include: textsAt(settings, "include").map(expand),
+      exclude: textsAt(settings, "exclude").map(expand),
+      batchFiles: readsOnlyTop ? Infinity : Math.max(1, (Number(text("max_concurrent_files")) || 1_024) / 2),
+      maxAgeMs: parseDuration(text("exclude_older_than")) || Infinity,
+      keepsSpaces: ["leading", "trailing"].every((it) => text(`preserve_${it}_whitespaces`) === "true"),
+      joinsParts: listAt(settings, "operators").some((it) => settingAt(it, "type") === "container"),
+    };
+  });
 
 /** How a file receiver's records relate to the lines of its files. */
 export type LineReading = {

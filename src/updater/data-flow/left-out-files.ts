@@ -2,11 +2,10 @@
  * Finds new files that the collector's earlier patterns match, and its current ones do not. The collector never opens
  * them, so nothing proves that it may read them. They are not opened here either, and their names are not reported.
  */
-import { glob, stat } from "node:fs/promises";
-import { matchesGlob } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { FilePatterns } from "../../domain/data-flow/components.ts";
 import { MOVED_FOR_MS, shownPath, type MovedFiles } from "../../domain/data-flow/offered.ts";
+import { findFiles, selects, type FoundFile } from "./find-files.ts";
 import { idOf, LINE_LIMITS } from "./line-counter.ts";
 
 /** `sizes`: each file that the patterns have matched, with null for one that is not new. */
@@ -21,14 +20,12 @@ type Earlier = {
 const LINE_BYTES = 100;
 const MOST_CHANGES = 2;
 
-const selects = ({ include, exclude }: FilePatterns, path: string): boolean =>
-  include.some((it) => matchesGlob(path, it)) && !exclude.some((it) => matchesGlob(path, it));
-
 export class LeftOutFiles {
   private current: readonly FilePatterns[] = [];
   private earlier: Earlier[] = [];
 
-  notePatterns(receivers: readonly FilePatterns[], nowMs: number): void {
+  notePatterns(all: readonly FilePatterns[], nowMs: number): void {
+    const receivers = all.map(({ include, exclude }) => ({ include, exclude }));
     if (isDeepStrictEqual(receivers, this.current)) return;
     this.earlier = [{ receivers: this.current, endedMs: nowMs }, ...this.earlier].slice(0, MOST_CHANGES);
     this.current = receivers;
@@ -39,9 +36,7 @@ export class LeftOutFiles {
     this.earlier = this.earlier.filter(({ endedMs }) => nowMs - endedMs <= MOVED_FOR_MS);
     for (const it of this.earlier) {
       const sizes = it.sizes ?? new Map<string, number | null>();
-      for await (const { path, pattern } of this.leftOut(it.receivers)) {
-        const found = await stat(path, { bigint: true }).catch(() => undefined);
-        if (found?.isFile() !== true) continue;
+      for await (const { stats: found, pattern } of this.leftOut(it.receivers)) {
         const id = idOf(found);
         if (!sizes.has(id) && sizes.size >= LINE_LIMITS.files) break;
         const isNew = it.sizes !== undefined && sizes.get(id) !== null && !isCounted(id);
@@ -61,10 +56,8 @@ export class LeftOutFiles {
     });
   }
 
-  private async *leftOut(receivers: readonly FilePatterns[]): AsyncGenerator<{ path: string; pattern: string }> {
+  private async *leftOut(receivers: readonly FilePatterns[]): AsyncGenerator<FoundFile> {
     for (const old of receivers.filter((it) => !this.current.some((now) => isDeepStrictEqual(it, now))))
-      for (const pattern of old.include.filter((it) => it.startsWith("/")))
-        for await (const path of glob(pattern))
-          if (selects(old, path) && !this.current.some((it) => selects(it, path))) yield { path, pattern };
+      for await (const found of findFiles(old)) if (!this.current.some((it) => selects(it, found.path))) yield found;
   }
 }

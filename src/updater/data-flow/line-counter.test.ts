@@ -66,7 +66,18 @@ describe.runIf(process.platform === "linux")("the count of lines", () => {
     await count(collector);
     const bytes = Buffer.from(Array.from({ length: 600_003 }, (_, at) => (at % 7 < 2 ? 10 : (at * 31) % 256)));
     appendFileSync(path("a"), bytes);
-    expect((await count(collector)).lines).toBe(bytes.filter((it) => it === 10).length);
+    expect((await count(collector)).lines).toBe(bytes.toString("latin1").match(/[^ \t\r\n][^\n]*\n/g)?.length);
+  });
+
+  it("counts a line once it is finished, however long it is", async (test) => {
+    const { reader, count, path } = open(test);
+    const collector = await reader(["a"]);
+    const counts = [];
+    for (const text of ["", "start", "\n ", "\n", "x".repeat(512 * 1024), "\n"]) {
+      appendFileSync(path("a"), text);
+      counts.push((await count(collector)).lines);
+    }
+    expect(counts).toEqual([0, 0, 1, 1, 1, 2]);
   });
 
   it("follows a rename and a truncation, and releases a deleted file", async (test) => {

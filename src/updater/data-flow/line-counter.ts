@@ -4,13 +4,14 @@
  */
 import { constants, lstatSync, readlinkSync, type BigIntStats } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
+import type { FileReceiver } from "../../domain/data-flow/components.ts";
 import { FileLedger, type OpenFile } from "../../domain/data-flow/file-ledger.ts";
 import type { FileLines } from "../../domain/data-flow/offered.ts";
 import type { Clock } from "../clock.ts";
 import { visible, descriptorsOf } from "../host/ports.ts";
 
-/** `run` identifies the process, also if its pid is reused. */
-export type Reader = { pid: number; run: string };
+/** `run` identifies the process, also if its pid is reused. `isBatched`: it keeps only some of its files open. */
+export type Reader = { pid: number; run: string; receivers?: readonly FileReceiver[]; isBatched?: boolean };
 type Budget = { bytes: number };
 type Followed = { handle: FileHandle; offset: number };
 
@@ -30,6 +31,7 @@ export class LineCounter {
   private readonly limits: typeof LINE_LIMITS;
   private readonly ledger = new FileLedger();
   private readonly followed = new Map<string, Followed>();
+  private skipped = skippedBy([]);
   private chunk: Buffer | undefined;
 
   constructor(clock: Pick<Clock, "monotonicMs" | "nowNanos">, limits = LINE_LIMITS) {
@@ -46,6 +48,8 @@ export class LineCounter {
       if (file !== undefined) files.push(file);
     }
     this.ledger.noteOpen(reader?.run, files, this.clock.monotonicMs());
+    if (reader?.isBatched === true) this.ledger.noteGap();
+    if (reader?.receivers !== undefined) this.skipped = skippedBy(reader.receivers);
     const [budget, isOpen] = [{ bytes: this.limits.bytesPerCount }, new Set(files.map(({ id }) => id))];
     for (const [id, file] of this.followed) {
       if (this.ledger.has(id) && (await this.keepsReading(id, file, budget, isOpen.has(id)))) continue;
@@ -109,10 +113,13 @@ export class LineCounter {
     while (file.offset < size) {
       const chunk = (this.chunk ??= Buffer.allocUnsafeSlow(CHUNK_BYTES));
       const { bytesRead } = await file.handle.read(chunk, 0, Math.min(CHUNK_BYTES, size - file.offset), file.offset);
-      if (bytesRead === 0) break;
-      lines += countNewlines(chunk, bytesRead);
-      file.offset += bytesRead;
-      budget.bytes -= bytesRead;
+      const end = chunk.subarray(0, bytesRead).lastIndexOf("\n") + 1;
+      lines += countLines(chunk.subarray(0, end), this.skipped);
+      // An unfinished line is read again. Of one that fills a chunk, the end is enough.
+      const length = end === 0 && bytesRead === CHUNK_BYTES ? CHUNK_BYTES - SLICE_BYTES : end;
+      file.offset += length;
+      budget.bytes -= length;
+      if (bytesRead < CHUNK_BYTES) break;
     }
     this.ledger.noteLines(id, lines);
     return nlink > 0;
@@ -123,11 +130,21 @@ export class LineCounter {
 const SLICE_BYTES = 32 * 1024;
 
 /** The executable runs without an optimizing compiler, so a loop over bytes or lines would cost several times as much. */
-function countNewlines(chunk: Buffer, length: number): number {
+function countLines(lines: Buffer, skipped: RegExp): number {
   let count = 0;
-  for (let at = 0; at < length; at += SLICE_BYTES)
-    count += chunk.toString("latin1", at, Math.min(length, at + SLICE_BYTES)).split("\n").length - 1;
+  for (let at = 0; at < lines.length;) {
+    const text = lines.toString("latin1", at, lines.indexOf("\n", at + SLICE_BYTES) + 1 || lines.length);
+    count += text.split("\n").length - 1 - (`\n${text}`.match(skipped)?.length ?? 0);
+    at += text.length;
+  }
   return count;
+}
+
+/** Finds the lines that make no record of their own. Where receivers differ, a line that any of them skips is left out. */
+function skippedBy(receivers: readonly FileReceiver[]): RegExp {
+  const blank = receivers.length > 0 && receivers.every((it) => it.keepsSpaces) ? "\r?" : "[ \t\r]*";
+  const part = receivers.some((it) => it.joinsParts) ? "|[^ \n]{20,35} std(?:out|err) P " : "";
+  return new RegExp(`\n(?=${blank}\n${part})`, "g");
 }
 
 /** The mode of a link in `/proc/PID/fd` shows how the descriptor was opened. */

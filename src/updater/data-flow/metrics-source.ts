@@ -11,8 +11,9 @@ import {
 import { parseMetrics } from "../../domain/data-flow/prometheus-text.ts";
 import { DEFAULT_SAMPLING, logSamplingOf, type LogSampling } from "../../domain/data-flow/rejection-log.ts";
 import type { UnavailableReason } from "../../domain/data-flow/summary.ts";
-import type { Environment } from "../../domain/updater/collector-launch.ts";
+import { expandVariables, type Environment } from "../../domain/updater/collector-launch.ts";
 import { runningId } from "../../domain/updater/collector-runs.ts";
+import { usedComponents } from "../../domain/collector/config.ts";
 import type { Clock } from "../clock.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { isService, stampOf, type CollectorWatch } from "../host/collector-watch.ts";
@@ -22,7 +23,7 @@ import type { HostProcess } from "../host/host-process.ts";
 import { parseConfig } from "../install/collector-launch.ts";
 import { scrape } from "./scrape.ts";
 import { OfferSource, type Collector } from "./offer-source.ts";
-import { filePatternsOf } from "../../domain/data-flow/components.ts";
+import { fileReceiversOf, readsLines } from "../../domain/data-flow/components.ts";
 
 type Unavailable = { unavailable: UnavailableReason };
 type Located = MetricsEndpoint & { sampling: LogSampling; collector: Collector };
@@ -94,8 +95,11 @@ async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
   if (collector === undefined || file === undefined) return { unavailable: "unreachable" };
   const config = parseConfig(file.toString("utf8"));
   const settings = metricsSettingsOf(config, collector.args);
+  const used = [settings, ...usedComponents(config).filter(({ id }) => readsLines(id))];
+  const environment = inspect(used, { depth: 9 }).includes("${") ? await deps.environment() : {};
+  const files = fileReceiversOf(config, (text) => expandVariables(text, environment));
   const endpoint = metricsEndpointOf(settings, {
-    environment: inspect(settings, { depth: 8 }).includes("${") ? await deps.environment() : {},
+    environment,
     ownAddresses: ownAddresses(),
     hostName: hostname(),
   });
@@ -105,7 +109,7 @@ async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
   return {
     ...endpoint,
     sampling: logSamplingOf(telemetrySettingsOf(config, collector.args)),
-    collector: { process: collector, metricsPort: endpoint.port, files: filePatternsOf(config) },
+    collector: { process: collector, metricsPort: endpoint.port, files },
   };
 }
 

@@ -5,14 +5,17 @@ import type { HostProcess } from "../host/host-process.ts";
 import { inspect } from "../host/processes.ts";
 import { LineCounter } from "./line-counter.ts";
 import { portUseOf, readSockets } from "./port-use.ts";
-import type { FilePatterns } from "../../domain/data-flow/components.ts";
+import type { FileReceiver } from "../../domain/data-flow/components.ts";
+import { readsInBatches } from "./find-files.ts";
 import { LeftOutFiles } from "./left-out-files.ts";
 
-/** `files`: the patterns of its receivers for log files. */
-export type Collector = { process: HostProcess; metricsPort: number; files: readonly FilePatterns[] };
+/** `files`: its receivers for log files. */
+export type Collector = { process: HostProcess; metricsPort: number; files: readonly FileReceiver[] };
 
 /** A file system that hangs must not delay the reports. */
 const COUNT_WAIT_MS = 2_000;
+/** Less than the time for which a file is still counted after the collector has closed it. */
+const SEARCH_EVERY_MS = 30_000;
 
 export class OfferSource {
   private readonly clock: Clock;
@@ -21,6 +24,8 @@ export class OfferSource {
   private counting: Promise<FileLines | undefined> | undefined;
   private hasFiles = false;
   private readonly leftOut = new LeftOutFiles();
+  private search: { collector: Collector; atMs: number } | undefined;
+  private isBatched = false;
   private scanning: Promise<unknown> | undefined;
 
   constructor(clock: Clock) {
@@ -44,6 +49,8 @@ export class OfferSource {
   }
 
   private withLeftOut(files: FileLines): FileLines {
+    // A file of another batch looks like one that is no longer read.
+    if (this.isBatched) return { ...files, moved: [] };
     const moved = [...this.leftOut.read(this.clock.monotonicMs()), ...files.moved];
     return { ...files, moved: moved.slice(0, OFFERED_LIMITS.moved) };
   }
@@ -51,18 +58,28 @@ export class OfferSource {
   /** Call every few seconds, so that rotated files are found and deleted ones are closed. */
   async follow(): Promise<FileLines | undefined> {
     if (!this.hasFiles || this.collector === undefined) return undefined;
-    const { pid, started } = this.collector.process;
-    const isReading = this.collector.files.length > 0 && inspect(pid)?.started === started;
+    const { collector, isBatched } = this;
+    const { pid, started } = collector.process;
+    const isReading = collector.files.length > 0 && inspect(pid)?.started === started;
     const waiting = new AbortController();
     this.counting ??= this.lines
-      .count(isReading ? { pid, run: `${pid} ${started}` } : undefined)
+      .count(isReading ? { pid, run: `${pid} ${started}`, receivers: collector.files, isBatched } : undefined)
       .finally(() => (this.counting = undefined));
     // A search of a large tree must not delay the count.
     this.scanning ??= this.counting
-      .then(() => this.leftOut.scan((id) => this.lines.knows(id), this.clock.monotonicMs()))
+      .then(() => this.scan(collector))
       .catch(() => undefined)
       .finally(() => (this.scanning = undefined));
     const late = this.clock.sleep(COUNT_WAIT_MS, waiting.signal).catch(() => undefined);
     return Promise.race([this.counting, late.then(() => undefined)]).finally(() => waiting.abort());
+  }
+
+  private async scan(collector: Collector): Promise<void> {
+    const atMs = this.clock.monotonicMs();
+    if (this.search?.collector !== collector || atMs - this.search.atMs >= SEARCH_EVERY_MS) {
+      this.search = { collector, atMs };
+      this.isBatched = await readsInBatches(collector.files, Number(this.clock.nowNanos() / 1_000_000n));
+    }
+    await this.leftOut.scan((id) => this.lines.knows(id), atMs);
   }
 }
