@@ -52,7 +52,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       await until(n, "threshold");
       const attempts = (await api.targets("demo", n)).find(({ hostName }) => hostName === COMPARISON)?.attempts;
       expect(attempts).toMatchObject([{ phase: "succeeded" }, { phase: "rolled_back", failureClass: "data_flow" }]);
-      expect(attempts?.[1]?.error).toMatch(/otlp_http\/traces .*0\/s.*; queue at/);
+      expect(attempts?.[1]?.error).toMatch(/otlp_http\/traces cannot send .*; queue at/);
       await api.control("demo", n, "rollback", { reason: "a typo" });
       await until(n, "rolled_back");
       await Promise.all([areDelivering(), areSpansArriving()]);
@@ -64,9 +64,13 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     [
       "a 401 beside the declared removal of a vendor",
       () => ({ token: "unknown", hasVendor: false, dataFlow: RETIRED }),
-      /otlp_http failed .* → 0\/s/,
+      /otlp_http failed .* to 0\/s/,
     ],
-    ["a sampler that drops everything", () => ({ processors: [SAMPLER, "batch"] }), /otlp_http .* → 0\/s; .*drops all/],
+    [
+      "a sampler that drops everything",
+      () => ({ processors: [SAMPLER, "batch"] }),
+      /otlp_http .* to 0\/s; .*drops all/,
+    ],
   ])(
     "stops %s at the canary and reverts it, and data flows again",
     async (name, change, finding) => {

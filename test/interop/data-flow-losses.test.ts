@@ -86,7 +86,8 @@ describe.skipIf(skipPeers() !== undefined)("a loss on real collectors", () => {
         { explain },
       );
       const reverted = { phase: "rolled_back", failureClass: "data_flow" };
-      expect(attempts).toMatchObject([reverted, reverted]);
+      const checks = (await api.targets("demo", n)).map((it) => it.dataFlow);
+      expect(attempts, JSON.stringify(checks)).toMatchObject([reverted, reverted]);
       expect(await phases(n)).toEqual({ [CANARY]: "rolled_back", [COMPARISON]: "pending", [GATEWAY]: "pending" });
     },
     3 * WAIT_MS,

@@ -124,7 +124,7 @@ test("the history's summaries describe a failed canary, a retry, an approval and
     "fetch, verify and replicate artifacts",
     "canary: choose hosts",
     `FAILED canary: update ${canary} (wave 1 of 3)`,
-    like(`FAILED canary: ${canary} stopped delivering logs; revert`, "/s → 0/s", ""),
+    like(`FAILED canary: ${canary} stopped delivering logs; revert`, "/s to 0/s", ""),
     like("FAILED paused: ", "1 host failed in this wave (0 allowed)"),
     "apply the retry request",
     'retry by ada: "backend was down"',

@@ -30,7 +30,9 @@ function partsOf(finding: Finding, to: string) {
     growth: percentText(measured / expected - 1),
     rates: `from ${rate(expected)} to ${rate(measured)}${finding.evidence === "history" ? ` over ${Math.round(forMs / 60_000)} minutes` : ""}`,
     sent:
-      rateBefore === undefined || details.unit === "bytes" ? "" : `; sent ${rateText(rateBefore)} → ${rate(measured)}`,
+      rateBefore === undefined || details.unit === "bytes"
+        ? ""
+        : `; its rate went from ${rateText(rateBefore)} to ${rate(measured)}`,
     made: `${id} made ${plural(measured, "record")} from ${plural(offered, "new line")}`,
     paths: files.count > 1 ? `${files.path} and ${plural(files.count - 1, "other file")}` : files.path,
     compared: forecast && `forecast ${changeText(forecast.expected)}, ${forecast.on} ${changeText(forecast.measured)}`,

@@ -570,13 +570,13 @@ test("a finding has the numbers, and only a drop without errors can be accepted"
   });
   expect([...findings, run({ after: closedPort, comparison: closedPort }).says]).toMatchInlineSnapshot(`
     [
-      "otlp cannot send its logs, and queues them; sent 80/s → 0/s; queue at 12% (1 other host unaffected)",
-      "otlp failed to send any logs; sent 80/s → 0/s (1 other host unaffected)",
-      "otlp sends 90% fewer logs per accepted item; sent 80/s → 8/s; filter drops 90% of its logs (1 other host unaffected) | delivery 0.9",
-      "otlp sends no logs; sent 80/s → 0/s; filter drops all of its logs (1 other host unaffected) | delivery 1",
-      "otlp_grpc (was otlp) failed to send any logs; sent 80/s → 0/s (1 other host unaffected)",
+      "otlp cannot send its logs, and queues them; its rate went from 80/s to 0/s; queue at 12% (1 other host unaffected)",
+      "otlp failed to send any logs; its rate went from 80/s to 0/s (1 other host unaffected)",
+      "otlp sends 90% fewer logs per accepted item; its rate went from 80/s to 8/s; filter drops 90% of its logs (1 other host unaffected) | delivery 0.9",
+      "otlp sends no logs; its rate went from 80/s to 0/s; filter drops all of its logs (1 other host unaffected) | delivery 1",
+      "otlp_grpc (was otlp) failed to send any logs; its rate went from 80/s to 0/s (1 other host unaffected)",
       "logs accepted by in fell from 80/s to 0/s (1 other host unaffected) | rate 1",
-      "otlp cannot send its logs, and queues them; sent 80/s → 0/s; queue at 12%; the same on unchanged hosts (1 of 1), so the backend is the likely cause",
+      "otlp cannot send its logs, and queues them; its rate went from 80/s to 0/s; queue at 12%; the same on unchanged hosts (1 of 1), so the backend is the likely cause",
     ]
   `);
 });
