@@ -63,6 +63,7 @@ const RECEIVER: Columns<RowOf["receivers"]> = {
     it.scrapeMinutes > 0 && `scrapes every ${it.scrapeMinutes} min`,
     it.readsLines && "its lines are counted",
     it.makesDeltas && "makes deltas",
+    it.keeps && `its ${it.keeps[0]} is \`${it.keeps[1]}\``,
     it.isIdle && "receives nothing",
   ],
 };
@@ -91,6 +92,7 @@ const EXTENSION: Columns<RowOf["extensions"]> = {
   listens,
   behavior: (it) => [
     it.servesHealth && "answers the updater's health check",
+    it.storesAt && "stores queues and offsets",
     it.sendsCredentials && "sends credentials",
     exposes(it),
   ],

@@ -1,7 +1,7 @@
 /** The data that restarts have lost from the exporters' queues, for a rollout and for a host. */
 import type { z } from "zod";
 import type { queueLoss } from "../../domain/api-schemas/delivery.ts";
-import { QUEUE_LOSS_ADVICE, summarizeLosses, type LossSummary } from "../../domain/flow-graph/queue-loss.ts";
+import { summarizeLosses, type LossSummary } from "../../domain/flow-graph/queue-loss.ts";
 import { listText } from "../../domain/plural.ts";
 import { readHostLosses, readRolloutLosses } from "../../store/data-flow/queue-losses.ts";
 import type { Db } from "../../store/database.ts";
@@ -12,7 +12,7 @@ type Shown = { queueLoss?: z.output<typeof queueLoss> };
 function show(summary: LossSummary | undefined): Shown {
   if (summary === undefined) return {};
   const { atMs, ...it } = summary;
-  return { queueLoss: { ...it, at: new Date(atMs).toISOString(), todo: QUEUE_LOSS_ADVICE } };
+  return { queueLoss: { ...it, at: new Date(atMs).toISOString() } };
 }
 
 export const showRolloutLoss = async (db: Db, rollout: RolloutName): Promise<Shown> =>

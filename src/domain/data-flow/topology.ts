@@ -2,6 +2,7 @@
 import { isConnector, pipelinesOf, usedIds, type Pipeline } from "../collector/config.ts";
 import { rowOf, typeOf } from "../collector/id.ts";
 import { bufferMs } from "../collector/steps.ts";
+import { keepersOf, type Keeper } from "../collector/stored-state.ts";
 import { valueAt } from "../value-at.ts";
 import {
   connectionOf,
@@ -69,7 +70,13 @@ type Traced = Path & Pick<Component, "steps">;
 export type Output = Component & Path & { blind: string | null; flushMs: number; isPersistent?: true };
 /** `kept`: the share of its items that a sampler is set to keep. `settings` can contain secrets. */
 export type Processor = { id: string; settings: string; kept: number | undefined };
-export type Topology = { inputs: Input[]; outputs: Output[]; processors: Processor[]; hasMetrics: boolean };
+export type Topology = {
+  inputs: Input[];
+  outputs: Output[];
+  processors: Processor[];
+  keepers: Keeper[];
+  hasMetrics: boolean;
+};
 
 /** Accepts any value, and ignores what is malformed. */
 export function topologyOf(config: unknown): Topology {
@@ -117,6 +124,7 @@ export function topologyOf(config: unknown): Topology {
       const settings = valueAt(config, ["processors", id]);
       return { id, settings: JSON.stringify(settings ?? {}), kept: sampledShare(id, settings) };
     }),
+    keepers: keepersOf(config),
     hasMetrics: !disablesMetrics(config),
   };
 }

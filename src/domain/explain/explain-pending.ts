@@ -258,10 +258,17 @@ const QUEUED_DATA: Omit<Explained, "what"> = {
   todo: "check why the backend is slow or down; a rollback, or a commit that changes the exporter's destination or credentials, does not wait",
 };
 
+const STRANDED_QUEUE: Omit<Explained, "what"> = {
+  next: { what: "the host gets the offer once its queue drains, however long that takes", atMs: null },
+  waitsFor: "host",
+  todo: "repair the backend, or keep the exporter's ID and storage; to give up the data, start a rollout that declares abandonState in dataFlow.expected",
+};
+
 /** The waits that the causes above do not describe in more detail. */
 export function ofAdmission({ admission }: Situation): Cause {
   if (admission?.is !== "waits" || admission.code === "slot") return undefined;
   if (admission.code === "queued_data") return { what: admission.message, ...QUEUED_DATA };
+  if (admission.code === "stranded_queue") return { what: admission.message, ...STRANDED_QUEUE };
   return {
     what: admission.message,
     next: {

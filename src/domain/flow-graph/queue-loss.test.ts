@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
+import { abandonedState, keepersOf } from "../collector/stored-state.ts";
 import type { ExporterFlow, FlowSample } from "../data-flow/summary.ts";
 import { topologyOf } from "../data-flow/topology.ts";
 import { lostQueues, summarizeLosses } from "./queue-loss.ts";
@@ -20,7 +21,10 @@ const sample = (atMs: number, windowMs: number, counts: Counts, uptimeMs = atMs)
 });
 
 /** The reports follow a healthy one. The stop comes `ageMs` after the last, and takes `tookMs`. */
-function lost(reports: Counts[], { ageMs = 0, tookMs = 500, windowMs = 60_000, otlp = {}, isKnown = true } = {}) {
+function lost(
+  reports: Counts[],
+  { ageMs = 0, tookMs = 500, windowMs = 60_000, otlp = {}, isKnown = true, isMoved = false } = {},
+) {
   const config = {
     receivers: { otlp: {} },
     exporters: { otlp },
@@ -34,6 +38,7 @@ function lost(reports: Counts[], { ageMs = 0, tookMs = 500, windowMs = 60_000, o
     stopMs,
     structure: isKnown ? structureOf(stringify(config), "") : NO_STRUCTURE,
     outputs: isKnown ? topologyOf(config).outputs : [],
+    abandoned: isMoved ? abandonedState(keepersOf(config), []) : [],
   }).map(({ items, isCertain }) => [items, isCertain]);
 }
 
@@ -49,6 +54,11 @@ test.each([
     "a full queue",
     () => lost([{ queueSize: 100, queueCapacity: 100, failed: 1_000 }], { ageMs: 9_000 }),
     [5_000, true],
+  ],
+  [
+    "a slow backend, if it is abandoned on disk",
+    () => lost(SLOW, { otlp: { sending_queue: { storage: "a" } }, isMoved: true }),
+    [3_000, true],
   ],
   ["an unknown configuration", () => lost(DEAD, { isKnown: false }), [null, false]],
 ])("a restart loses the queue of %s", (_name, run, expected) => {
@@ -88,6 +98,7 @@ test("a summary keeps certain and possible losses apart", () => {
       "isCertain": true,
       "items": 5800,
       "message": "restarting a and b for the change lost about 5,500 log records, and may have lost about 300 log records, first at 1970-01-01 00:00:00 UTC: the backend had not taken this data from the in-memory queue of otlp",
+      "todo": "send the data again if its source still has it; to keep a queue across restarts, set the exporter's sending_queue.storage",
     }
   `);
   expect(summarizeLosses([])).toBeUndefined();

@@ -1,7 +1,8 @@
 /**
- * What a restart has lost from the exporters' queues in memory. A collector counts nothing once it has stopped, and
- * measures most queues in requests, so the number is an estimate from its last reports.
+ * What a restart has lost from the exporters' queues, or left behind on disk. A collector counts nothing once it has
+ * stopped, and measures most queues in requests, so the number is an estimate from its last reports.
  */
+import type { Abandoned } from "../collector/stored-state.ts";
 import { siteKey } from "../data-flow/finding.ts";
 import { exceedsInFlight, hasQueuedData, isStalled, queueState } from "../data-flow/queue.ts";
 import { sumOf } from "../data-flow/ledger.ts";
@@ -21,7 +22,7 @@ import { measureSamples } from "./measures.ts";
 import type { Structure } from "./structure.ts";
 
 /** `items` is null if the reports do not show how large a request is. Stored as JSON. */
-export type LostQueue = { exporter: string; signal: Signal; items: number | null; isCertain: boolean };
+export type LostQueue = { exporter: string; signal: Signal; items: number | null; isCertain: boolean; isOnDisk?: true };
 export type RestartCause = "change" | "revert" | "rollback";
 type QueueLoss = { atMs: number; cause: RestartCause; queues: LostQueue[] };
 
@@ -35,6 +36,8 @@ export type Restart = {
   /** Both are from the configuration of the collector that was stopped. */
   structure: Structure;
   outputs: readonly Output[];
+  /** The stored state that the next collector does not find. */
+  abandoned: readonly Abandoned[];
 };
 
 /** The supervisor kills a collector that has not stopped after this time. Until then, the collector sends on. */
@@ -52,20 +55,30 @@ const find = <T extends Named>(all: readonly T[], { id, signal }: Named): T | un
 function lostQueue(exporter: ExporterFlow, restart: Restart): LostQueue | undefined {
   const { before, after, outputs } = restart;
   const [last, output] = [before.at(-1), find(outputs, exporter)];
-  if (last === undefined || output?.isPersistent === true) return undefined;
+  const isOnDisk = restart.abandoned.some(
+    (it) => it.what === "queue on disk" && it.id === exporter.id && it.signal === exporter.signal,
+  );
+  if (last === undefined || (output?.isPersistent === true && !isOnDisk)) return undefined;
   const startMs = collectorStartMs(after);
   const stopMs = restart.stopMs ?? Math.max(last.atMs, startMs - GRACE_MS);
   const wasKilled = startMs - stopMs >= 0.9 * GRACE_MS;
   if (isStalled(exporter) && !hasLasted(exporter, before, output?.flushMs ?? 0)) return undefined;
-  // A collector whose exports succeed exits early only with an empty queue.
-  if (!isStalled(exporter) && !wasKilled && exporter.failed === 0 && exporter.error === undefined) return undefined;
-  const items = itemsLeft(exporter, last, { ...restart, stopMs });
+  // A collector whose exports succeed exits early only with an empty queue, unless that is on disk.
+  if (!isOnDisk && !isStalled(exporter) && !wasKilled && exporter.failed === 0 && exporter.error === undefined)
+    return undefined;
+  const items = itemsLeft(exporter, last, { ...restart, stopMs }, isOnDisk ? 0 : GRACE_MS);
   if (items !== null && items <= 0) return undefined;
   const next = find(after.exporters, exporter);
   const isStillStalled = next !== undefined && next.sent === 0 && queueState(next) !== "idle";
   const isSeen = stopMs - last.atMs <= RECENT_MS || isStillStalled || (wasKilled && restart.stopMs !== null);
   // A configuration that the server does not know may have a persistent queue.
-  return { exporter: exporter.id, signal: exporter.signal, items, isCertain: isSeen && output !== undefined };
+  return {
+    exporter: exporter.id,
+    signal: exporter.signal,
+    items,
+    isCertain: isSeen && output !== undefined,
+    ...(isOnDisk && { isOnDisk }),
+  };
 }
 
 /** Whether the queue is more than a request in flight, or a batch that waits to be sent. */
@@ -84,7 +97,12 @@ function hasLasted(exporter: ExporterFlow, samples: readonly FlowSample[], flush
 }
 
 /** The last known queue, plus what arrived until the stop, less what was sent until the kill. */
-function itemsLeft(exporter: ExporterFlow, last: FlowSample, restart: Restart & { stopMs: number }): number | null {
+function itemsLeft(
+  exporter: ExporterFlow,
+  last: FlowSample,
+  restart: Restart & { stopMs: number },
+  graceMs: number,
+): number | null {
   const { before, structure, stopMs } = restart;
   const perUnit = itemsPerUnit(exporter, before, structure);
   if (perUnit === null) return null;
@@ -95,7 +113,7 @@ function itemsLeft(exporter: ExporterFlow, last: FlowSample, restart: Restart & 
     perUnit * exporter.queueSize + growth * Math.max(0, stopMs - last.atMs),
     perUnit * exporter.queueCapacity,
   );
-  return Math.round(queued - sent * Math.max(0, stopMs + GRACE_MS - Math.max(stopMs, last.atMs)));
+  return Math.round(queued - sent * Math.max(0, stopMs + graceMs - Math.max(stopMs, last.atMs)));
 }
 
 /** Each of these samples costs drawing its graph. */
@@ -125,7 +143,14 @@ function inflowOf({ id, signal }: Named, sample: FlowSample, structure: Structur
 }
 
 export type HostLoss = QueueLoss & { host: string; hostName: string };
-export type LossSummary = { atMs: number; hosts: number; items: number | null; isCertain: boolean; message: string };
+export type LossSummary = {
+  atMs: number;
+  hosts: number;
+  items: number | null;
+  isCertain: boolean;
+  message: string;
+  todo: string;
+};
 
 const ITEMS: Readonly<Record<Signal, string>> = { traces: "spans", metrics: "metric points", logs: "log records" };
 const MOST_NAMED = 3;
@@ -162,9 +187,13 @@ export function summarizeLosses(losses: readonly HostLoss[], of = ""): LossSumma
     losses.map((it) => it.hostName),
     "host",
   );
-  const exporters = someText(
-    queues.map((it) => it.exporter),
-    "exporter",
+  const kinds = [...Map.groupBy(queues, (it) => (it.isOnDisk ? ON_DISK : IN_MEMORY))];
+  const places = kinds.map(
+    ([{ noun }, all]) =>
+      `the ${noun} of ${someText(
+        all.map((it) => it.exporter),
+        "exporter",
+      )}`,
   );
   const when = `${losses.length > 1 ? "first " : ""}at ${instantText(first.atMs)}`;
   return {
@@ -172,9 +201,16 @@ export function summarizeLosses(losses: readonly HostLoss[], of = ""): LossSumma
     hosts: new Set(losses.map(({ host }) => host)).size,
     items: queues.every((it) => it.items === null) ? null : rounded(sumOf(queues, (it) => it.items ?? 0)),
     isCertain: certain.length > 0,
-    message: `restarting ${hosts} for ${causes}${of} ${outcome}, ${when}: the backend had not taken this data from the in-memory queue of ${exporters}`,
+    message: `restarting ${hosts} for ${causes}${of} ${outcome}, ${when}: the backend had not taken this data from ${listText(places)}`,
+    todo: kinds.map(([{ todo }]) => todo).join("; "),
   };
 }
 
-export const QUEUE_LOSS_ADVICE =
-  "send the data again if its source still has it; to keep a queue across restarts, set the exporter's sending_queue.storage";
+const IN_MEMORY = {
+  noun: "in-memory queue",
+  todo: "send the data again if its source still has it; to keep a queue across restarts, set the exporter's sending_queue.storage",
+};
+const ON_DISK = {
+  noun: "abandoned on-disk queue",
+  todo: "the abandoned queue's file stays on the host; an exporter with that ID and storage sends its data",
+};

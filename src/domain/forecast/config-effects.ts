@@ -3,6 +3,7 @@
  * comments, so they have the names of components, sources and encodings, hosts and ports, and no other value.
  */
 import { settingAt, usedComponents, wiringOf, type Wiring } from "../collector/config.ts";
+import { abandonedState, describeAbandoned, keepersOf } from "../collector/stored-state.ts";
 import { referencesOf } from "../diagnostics/references.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { listText } from "../plural.ts";
@@ -20,7 +21,9 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
   const found = signals.flatMap((signal) => signalEffects(old, now, signal).map((it) => ({ ...it, signal })));
   const textOf = ({ message }: SignalEffect, of: string): string =>
     typeof message === "string" ? message : message(of);
+  const abandoned = new Set(abandonedState(keepersOf(before), keepersOf(after)).map(describeAbandoned));
   return [
+    ...Array.from(abandoned, (it) => ({ code: "state_abandoned", message: `the change abandons ${it}` })),
     // One line for all signals that have the same effect.
     ...[...Map.groupBy(found, (it) => textOf(it, "")).values()].flatMap((same) => {
       const names = listText([...new Set(same.map(({ signal }) => signal))]);

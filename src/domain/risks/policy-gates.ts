@@ -102,10 +102,24 @@ const WIDE_MARGIN = 20;
 const LARGE_LOSS = 50;
 
 /** The canary must match a forecast, but anyone can write one. So a forecast is a risk if it allows a large loss. */
-function compareDeclaration({ exporter, receiver, signal, drop, growth, forecast }: Declaration): GateChange[] {
+function compareDeclaration({
+  exporter,
+  receiver,
+  signal,
+  drop,
+  growth,
+  abandonState,
+  forecast,
+}: Declaration): GateChange[] {
   const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? ""];
   if (forecast === undefined) {
-    const amounts = [drop && `a drop of ${drop}`, growth && `growth of ${growth}`].filter(Boolean).join(" and ");
+    const amounts = [
+      drop && `a drop of ${drop}`,
+      growth && `growth of ${growth}`,
+      abandonState && "abandoning stored state",
+    ]
+      .filter(Boolean)
+      .join(" and ");
     return weakened(gate, `${gate} allows ${amounts} at ${component} for one change`);
   }
   const { items, margin = DEFAULT_FORECAST_MARGIN, lostServices } = forecast;

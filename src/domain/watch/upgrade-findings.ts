@@ -4,6 +4,7 @@
 import { REMOVALS_KNOWN_UP_TO } from "../collector/catalog/catalog.ts";
 import { componentsOf, type Component } from "../collector/config.ts";
 import { parseId, renameOf } from "../collector/id.ts";
+import { lostByRename } from "../collector/stored-state.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
 import { findRemoved } from "../lint/removed-components.ts";
 import type { WatchedReportGroup } from "../api-schemas/watched.ts";
@@ -23,7 +24,10 @@ export const defaultUpgradeTarget = (running: readonly string[]): string =>
 
 /** Breaking findings come first. */
 export function findUpgradeEffects(config: Plain, from: string, to: string): Finding[] {
-  const ofComponent = (component: Component): Finding[] => [...removal(component, to), ...rename(component, to)];
+  const ofComponent = (component: Component): Finding[] => [
+    ...removal(component, to),
+    ...rename(config, component, to),
+  ];
   const all = [...metricsAddress(config, from, to), ...componentsOf(config).flatMap(ofComponent)];
   return all.toSorted((a, b) => Number(b.breaks) - Number(a.breaks));
 }
@@ -39,7 +43,7 @@ const removal = (component: Component, to: string): Finding[] =>
     breaks: true,
   }));
 
-function rename(component: Component, to: string): Finding[] {
+function rename(config: Plain, component: Component, to: string): Finding[] {
   const { type } = parseId(component.id);
   const renamed = renameOf(component.section, type);
   if (renamed === undefined) return [];
@@ -47,12 +51,23 @@ function rename(component: Component, to: string): Finding[] {
   const knowsNewName = compareVersions(to, since) >= 0;
   if (knowsNewName === (type === name)) return [];
   const path = pathOf(component);
+  const lost = lostByRename(config, component, knowsNewName ? name : oldName);
+  const warning = `A rename abandons its ${lost ?? ""}${component.section === "exporters" ? ", which must be empty first" : ""}.`;
   if (!knowsNewName) {
     const message = `${to} does not know the name ${name}, which is new in ${since}`;
-    return [{ code: "component_name_too_new", path, message, advice: `Use ${oldName}.`, breaks: true }];
+    return [
+      {
+        code: "component_name_too_new",
+        path,
+        message,
+        advice: `Use ${oldName}.${lost === undefined ? "" : ` ${warning}`}`,
+        breaks: true,
+      },
+    ];
   }
   const message = `${oldName} is named ${name} since ${since}; the old name still works, with a warning`;
-  return [{ code: "component_renamed", path, message, advice: `Use ${name} on ${since} and later.`, breaks: false }];
+  const advice = lost === undefined ? `Use ${name} on ${since} and later.` : `Keep ${oldName}. ${warning}`;
+  return [{ code: "component_renamed", path, message, advice, breaks: false }];
 }
 
 const ADDRESS = ["service", "telemetry", "metrics", "address"];

@@ -35,7 +35,9 @@ export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
         and ($3 and c.state = 'regressed' and a.finished_at is not null or $4 and c.state = 'unconfirmed' and c.due_at is not null))`,
     [fleet, n, isStopped, isHeld],
   );
-  const removals = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
+  const pending = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
+  // Overriding the hold for an outage must not also give up the queues that the outage has filled.
+  const removals = pending.filter(({ of }) => of !== "queue" || holds.data_flow?.flow === "removal");
   return {
     allowances: largest([...removals, ...rows.flatMap((it) => it.allowances)]),
     hosts: rows.flatMap(({ host, state }) => (state === "regressed" ? host : [])),

@@ -1,4 +1,5 @@
 /** Records what the restarts for offers have lost from the exporters' queues, and reads it for rollouts and hosts. */
+import { abandonedState, keepersOf } from "../../domain/collector/stored-state.ts";
 import { collectorStartMs, type FlowSample } from "../../domain/data-flow/summary.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
@@ -10,13 +11,14 @@ import { announceLater } from "../rollout/announce.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
-/** `config`: the configuration that the collector ran before the offer. */
+/** `config`: the configuration that the collector ran before the offer. `next`: the offer's, if it has one. */
 type Offer = RolloutName & {
   id: string;
   hostName: string;
   cause: RestartCause;
   stopMs: number | null;
   config: Buffer | null;
+  next: Buffer | null;
 };
 
 /** The collector's start is derived from a report that took some time to arrive. */
@@ -32,12 +34,15 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
   if (offer === undefined) return;
   const { fleet, n, id, hostName, cause, stopMs } = offer;
   const yaml = offer.config?.toString("utf8");
+  const { outputs, keepers } = topologyOf(parseRendered(yaml ?? ""));
   const queues = lostQueues({
     before: samples.filter(({ run }) => run === last.run),
     after,
     stopMs,
     structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
-    outputs: yaml === undefined ? [] : topologyOf(parseRendered(yaml)).outputs,
+    outputs,
+    abandoned:
+      offer.next === null ? [] : abandonedState(keepers, keepersOf(parseRendered(offer.next.toString("utf8")))),
   });
   if (queues.length === 0) return;
   await db.query(
@@ -61,7 +66,8 @@ async function findOffer(db: Db, host: string, last: FlowSample, nextStartMs: nu
           when o.direction = 'back' or a.intent = 'rollback' then 'rollback' else 'change' end as cause,
         (select body from configs where hash = case when t.to_config_hash is null then c.remote_config_hash
           when o.config_hash = t.to_config_hash or o.config_hash is null and o.direction = 'forward' then t.from_config_hash
-          else t.to_config_hash end) as config
+          else t.to_config_hash end) as config,
+        (select body from configs where hash = o.config_hash) as next
        from attempts a join targets t using (fleet, n, host) join agents c on c.uid = a.host
          cross join lateral (select * from offers where (fleet, n, host, attempt) = (a.fleet, a.n, a.host, a.attempt) offset 0) o
       where a.host = $1 and coalesce(a.finished_at >= $3, true) and coalesce(o.closed_at >= $3, true)

@@ -63,7 +63,8 @@ export async function readDoubts(
  */
 export async function waiveFlowGate(tx: Db, row: RolloutRow, hasAccepted: boolean): Promise<void> {
   const holding = (await readDoubts(tx, row)).filter((it) => decideOnDoubts(it, row.policy.threshold).is === "hold");
-  if (holding.length === 0 && hasAccepted) return;
+  // A queue may have drained just before the resume, which then has nothing to confirm.
+  if (holding.length === 0 && (hasAccepted || row.holds.data_flow?.flow === "removal")) return;
   if (holding.length === 0 && (await readKept(tx, row)).length > 0) return releaseKept(tx, row);
   await tx.query(
     `update waves set waived_gates = waived_gates || '{data_flow}'

@@ -38,6 +38,8 @@ export type Fleet = Config & {
   isEphemeral?: boolean;
   /** The receiver's address, which may be a reference. */
   endpoint?: string;
+  /** The directory of the exporter's queue. Default: it is in memory. */
+  queueAt?: string;
   follows?: string | undefined;
 };
 /** `inventory`: the label `site` by host name. It overrides the host's own attribute. */
@@ -89,11 +91,20 @@ function policySpec({ tolerates = 0, hasWindow = false, offline = "skip", ...pol
   };
 }
 
-const collectorConfig = ({ batch, sampling, endpoint }: Config & Pick<Fleet, "endpoint">): object => ({
+const collectorConfig = ({
+  batch,
+  sampling,
+  endpoint,
+  queueAt,
+}: Config & Pick<Fleet, "endpoint" | "queueAt">): object => ({
   receivers: { otlp: { protocols: { grpc: endpoint === undefined ? {} : { endpoint } } } },
   processors: { batch: { send_batch_size: batch } },
-  exporters: { debug: { sampling_initial: sampling } },
-  service: { pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } },
+  exporters: { debug: { sampling_initial: sampling, ...(queueAt && { sending_queue: { storage: "file_storage" } }) } },
+  ...(queueAt && { extensions: { file_storage: { directory: queueAt } } }),
+  service: {
+    ...(queueAt && { extensions: ["file_storage"] }),
+    pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } },
+  },
 });
 
 const fleetSpec = ({ fleet, selectorOf = fleet, version, sites, priority, follows, isEphemeral }: Fleet): object => ({

@@ -19,6 +19,10 @@ export type Common = {
   listens: Readonly<Record<string, Socket>>;
   /** What its endpoint reveals to anyone who can connect. */
   exposes?: string;
+  /** The setting that names the state which it keeps without a storage extension, and its default. */
+  keeps?: [what: "consumer group" | "write-ahead log", setting: string, otherwise?: string];
+  /** Its state in a storage extension is named after its type without underscores, and so outlasts upstream's rename. */
+  hasStableState?: true;
 };
 
 /** One kind of thing that a receiver reads. */
@@ -93,4 +97,9 @@ export type Exporter = Common & {
 };
 export type Blindness = "dropsDeltas" | "isScraped" | "sendsLater" | "overUdp" | "innerQueue" | "writeAheadLog";
 
-export type Extension = Common & { servesHealth?: true; sendsCredentials?: true };
+export type Extension = Common & {
+  servesHealth?: true;
+  sendsCredentials?: true;
+  /** The settings that say where it stores state, with their defaults. For an unknown type, any setting may. */
+  storesAt?: Readonly<Record<string, string>>;
+};

@@ -49,6 +49,7 @@ export const exporters: Rows<Exporter> = {
     retries: true,
     blind: ["dropsDeltas", "writeAheadLog"],
     renamed: "0.154.0",
+    keeps: ["write-ahead log", "wal.directory"],
   },
   pulsar: { blind: ["sendsLater"] },
   sapm: { removed: ["0.147.0", OTLP] },

@@ -7,6 +7,7 @@ export const extensions: Rows<Extension> = {
   bearertokenauth: { sendsCredentials: true },
   cgroup_runtime: { renamed: "0.148.0" },
   ecs_task_observer: { removed: ["0.139.0"] },
+  file_storage: { storesAt: { directory: "/var/lib/otelcol/file_storage" } },
   fluentbit: { removed: ["0.86.0", "run Fluent Bit as a service, and send to the fluentforward receiver"] },
   google_cloud_logentry_encoding: { renamed: "0.148.0", oldName: "googlecloudlogentry_encoding" },
   health_check: { listens: { endpoint: tcp(13133) }, servesHealth: true },

@@ -1,10 +1,11 @@
 /** Which hosts test a change, and which one keeps the old state until that has happened. */
+import { describeAbandoned } from "../../collector/stored-state.ts";
 import { FLOW_TIMING } from "../summary.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import { plural } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { BASELINE_MS } from "./baseline.ts";
-import type { Allowance, FlowPolicy } from "./flow-policy.ts";
+import { allowanceFor, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 import { describeStreams, remains, unconfirmedRemoval, type TouchedStream } from "./touched-streams.ts";
 
 /** A stream in one rollout. */
@@ -13,6 +14,8 @@ export type StreamState = TouchedStream & {
   isTested: boolean;
   /** The highest number of hosts that carried this stream at the start of any wave. */
   hosts: number;
+  /** The hosts for whose abandoned queue the whole wave waits. */
+  undrained?: string[];
 };
 /** `active`: when each stream last had traffic, in epoch seconds. */
 export type UnchangedHost = { host: string; active: Readonly<Record<string, number>> };
@@ -84,14 +87,48 @@ export function hostsToKeep({ streams, hasChanged, unchanged }: Traffic, wave: r
   return kept;
 }
 
-/** The removals of streams with traffic that wait for a confirmation. */
+/** `keys`: the queues that each open host of the wave must drain. They hold the rollout only if no host can proceed. */
+export const withUndrained = (
+  streams: StreamState[],
+  hosts: readonly { name: string; keys: string[] }[],
+): StreamState[] =>
+  hosts.some(({ keys }) => keys.length === 0)
+    ? streams
+    : streams.map((it) => ({
+        ...it,
+        undrained: hosts.flatMap(({ name, keys }) => (keys.includes(it.key) ? name : [])).toSorted(),
+      }));
+
+const pendingRemoval = (it: StreamState, policy: FlowPolicy): Allowance[] =>
+  it.hosts > 0 ? [unconfirmedRemoval(it, policy) ?? []].flat() : [];
+
+/** A queue needs no confirmation if it drains. Offsets need one even without traffic, because an idle file is read again too. */
+function pendingState({ side, signal, id, abandons, undrained = [] }: StreamState, policy: FlowPolicy): Allowance[] {
+  if (abandons === undefined || (abandons.what === "queue on disk" && undrained.length === 0)) return [];
+  const isConfirmed = side === "in" ? allowanceFor(policy, "offsets", signal, [id]) > 0 : mayStrand(policy, signal, id);
+  return isConfirmed ? [] : [{ of: side === "in" ? "offsets" : "queue", signal, component: id, drop: 1 }];
+}
+
+/** The removals of streams with traffic, and of stored state, that wait for a confirmation. */
 export const pendingRemovals = (streams: readonly StreamState[], policy: FlowPolicy): Allowance[] =>
-  streams.flatMap((it) => (it.hosts > 0 ? (unconfirmedRemoval(it, policy) ?? []) : []));
+  streams.flatMap((it) => [...pendingRemoval(it, policy), ...pendingState(it, policy)]);
 
 /** No host is changed before a user has confirmed what the change removes. */
 export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPolicy): GateVerdict {
-  const removed = streams.filter((it) => pendingRemovals([it], policy).length > 0);
-  if (removed.length === 0) return { is: "pass" };
+  const removed = streams.filter((it) => pendingRemoval(it, policy).length > 0);
+  const abandoning = streams.filter((it) => pendingState(it, policy).length > 0);
+  const effects = new Set([
+    ...(removed.length === 0 ? [] : [describeRemovals(removed)]),
+    ...abandoning.flatMap(({ abandons }) => (abandons === undefined ? [] : `abandons ${describeAbandoned(abandons)}`)),
+  ]);
+  if (effects.size === 0) return { is: "pass" };
+  const [host] = abandoning.flatMap((it) => it.undrained ?? []);
+  const wait = host === undefined ? "" : `${printableName(host)} waits until its queue has drained, unless `;
+  const reason = `the change ${[...effects].join(", and ")}; ${wait}resume confirms ${wait === "" ? "that" : "the loss"}`;
+  return { is: "hold", flow: "removal", reason };
+}
+
+function describeRemovals(removed: readonly StreamState[]): string {
   const whole = describeStreams(
     removed.filter(({ removal, cut }) => removal?.what !== "connector" && cut === undefined),
   );
@@ -103,11 +140,7 @@ export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPo
     ...(cuts.length === 0 ? [] : [`cuts off the senders of ${[...new Set(cuts)].join(", ")}`]),
   ];
   const hosts = Math.max(...removed.map((it) => it.hosts));
-  return {
-    is: "hold",
-    flow: "removal",
-    reason: `the change ${effects.join(" and ")}, with traffic on ${plural(hosts, "host")}; resume confirms that`,
-  };
+  return `${effects.join(" and ")}, with traffic on ${plural(hosts, "host")}`;
 }
 
 export const untestedOf = (streams: readonly StreamState[]): string[] =>

@@ -1,4 +1,5 @@
 /** What a change does to each receiver and exporter, according to the two configurations. Stored as JSON, without settings. */
+import { abandonedState, type Abandoned } from "../../collector/stored-state.ts";
 import { typeOf } from "../components.ts";
 import type { Signal } from "../summary.ts";
 import type { Input, Output, Topology } from "../topology.ts";
@@ -28,6 +29,7 @@ export type FlowChange = {
   sampled?: { id: string; kept: number }[];
   /** The processors that both configurations have with the same settings. */
   sameProcessors?: string[];
+  abandoned?: Abandoned[];
   turnsMetricsOff: boolean;
   /** Both configurations are known and the version is unchanged, so the pairs describe the entire change. */
   isComplete?: boolean;
@@ -49,6 +51,7 @@ export function changeBetween(before: Topology | undefined, after: Topology, kee
     sameProcessors: after.processors.flatMap(({ id, settings }) =>
       processors.some((it) => it.id === id && it.settings === settings) ? id : [],
     ),
+    abandoned: abandonedState(before?.keepers ?? [], after.keepers),
     turnsMetricsOff: !after.hasMetrics && before?.hasMetrics !== false,
     isComplete: keepsVersion && before !== undefined,
   };

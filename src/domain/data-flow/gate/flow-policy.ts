@@ -31,9 +31,10 @@ export type Forecast = Effect & {
 export type Allowance = {
   /**
    * `delivery` and `growth` concern exporters; `rate` and `surge`, receivers. `forecast`: an exporter may miss its
-   * forecast. `senders`: the port `component` may be closed to its senders.
+   * forecast. `senders`: the port `component` may be closed to its senders. `queue` and `offsets`: an exporter or a
+   * receiver may abandon its stored state.
    */
-  of: "delivery" | "growth" | "rate" | "surge" | "forecast" | "memory" | "senders";
+  of: "delivery" | "growth" | "rate" | "surge" | "forecast" | "memory" | "senders" | "queue" | "offsets";
   signal: Signal | null;
   /** If absent, the allowance applies to all components of the signal. */
   component?: string;
@@ -125,12 +126,14 @@ export function unusedOf({ declared = [] }: FlowPolicy, fleet: string, used: rea
 }
 
 export function declaredAllowances(policy: FlowPolicy, fleet: string, used: readonly Declaration[]): Allowance[] {
-  return unusedOf(policy, fleet, used).flatMap(({ exporter, receiver, signal: only, drop, growth }) => {
+  return unusedOf(policy, fleet, used).flatMap(({ exporter, receiver, signal: only, drop, growth, abandonState }) => {
     const component = exporter ?? receiver ?? "";
-    const [down, up] = exporter === undefined ? (["rate", "surge"] as const) : (["delivery", "growth"] as const);
+    const [down, up, state] =
+      exporter === undefined ? (["rate", "surge", "offsets"] as const) : (["delivery", "growth", "queue"] as const);
     return (only === undefined ? SIGNALS : [only]).flatMap((signal): Allowance[] => [
       ...(drop === undefined ? [] : [{ of: down, signal, component, drop: fractionOf(drop) }]),
       ...(growth === undefined ? [] : [{ of: up, signal, component, drop: fractionOf(growth) }]),
+      ...(abandonState === true ? [{ of: state, signal, component, drop: 1 }] : []),
     ]);
   });
 }
@@ -158,6 +161,10 @@ export function removableShare(policy: FlowPolicy, signal: Signal, id: string): 
 export const isRetired = (policy: FlowPolicy, signal: Signal, exporters: readonly string[]): boolean =>
   exporters.length > 0 && exporters.every((id) => removableShare(policy, signal, id) >= 1);
 
+/** Whoever confirms that an exporter delivers nothing more gives up its queue too. */
+export const mayStrand = (policy: FlowPolicy, signal: Signal, id: string): boolean =>
+  allowanceFor(policy, "queue", signal, [id]) > 0 || removableShare(policy, signal, id) >= 1;
+
 export const cutAllowance = (port: number): Allowance => ({
   of: "senders",
   signal: null,
@@ -184,6 +191,7 @@ export const reportEveryMs = ({ windowMs }: FlowPolicy): number =>
 export function describeAllowance({ of, signal, component, drop }: Allowance): string {
   if (of === "memory") return "higher memory use";
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
+  if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;
   const isRise = of === "growth" || of === "surge";
   const amount = !isRise && drop >= 1 ? "no" : `${Math.round(drop * 100)}% ${isRise ? "more" : "fewer"}`;

@@ -17,7 +17,7 @@ export function flowWarnings(baseline: Baseline | undefined, change: FlowChange,
     ...(baseline?.signals ?? []).flatMap((it) => removalsOf(it, change)),
     ...(baseline?.signals ?? []).flatMap(({ signal, exporters }) =>
       exporters.flatMap(({ id, wasFailing, fill }) =>
-        wasFailing && fill !== null
+        wasFailing && fill !== null && pairOf(change.outputs, signal, id)?.before?.isPersistent !== true
           ? `${id} is failing to deliver ${signal}; a restart loses what its queue has in memory`
           : [],
       ),

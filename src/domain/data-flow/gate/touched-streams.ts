@@ -1,4 +1,5 @@
 /** The streams that a change touches. Each needs evidence from a changed host that carries it. Stored as JSON. */
+import type { Abandoned } from "../../collector/stored-state.ts";
 import { activeStreams, streamKey, sendersKey } from "../streams.ts";
 import { SIGNALS, type FlowSample, type Signal } from "../summary.ts";
 import type { Input, Output } from "../topology.ts";
@@ -29,6 +30,7 @@ export type TouchedStream = {
   removal?: { what: "receiver" | "exporter" | "connector" | "senders"; drop: number; exporters: string[] };
   /** Set if the change cuts off the senders at one of the receiver's ports. */
   cut?: { port: number; why: string };
+  abandons?: Abandoned;
 };
 
 /**
@@ -45,8 +47,19 @@ const MAX_STREAMS = 400;
  */
 export function streamsOf(changes: readonly FlowChange[]): TouchedStream[] {
   const all = changes.flatMap(touchedStreams).toSorted((a, b) => (a.removal?.drop ?? 0) - (b.removal?.drop ?? 0));
-  return [...new Map(all.map((it) => [it.key, it])).values()].slice(0, MAX_STREAMS);
+  const streams = new Map(all.map((it) => [it.key, it]));
+  for (const it of changes.flatMap(abandoningStreams)) streams.set(it.key, { ...it, ...streams.get(it.key) });
+  return [...streams.values()].filter((it, at) => at < MAX_STREAMS || it.abandons !== undefined);
 }
+
+const abandoningStreams = (change: FlowChange): TouchedStream[] =>
+  (change.abandoned ?? []).flatMap((abandons) => {
+    const isOwn = (it: Pair<Input> | Pair<Output>): boolean =>
+      it.signal === abandons.signal && it.before?.id === abandons.id;
+    return abandons.section === "receivers"
+      ? change.inputs.filter(isOwn).map((it) => ({ ...ofInput(it, change), abandons }))
+      : change.outputs.filter(isOwn).map((it) => ({ ...ofOutput(it, change), abandons }));
+  });
 
 /** A new version touches everything. So does a change outside the pipelines, because it restarts them all. */
 function touchedStreams(change: FlowChange): TouchedStream[] {

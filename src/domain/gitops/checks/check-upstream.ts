@@ -5,6 +5,7 @@
  */
 import type { Component } from "../../collector/config.ts";
 import { parseId, renameOf } from "../../collector/id.ts";
+import { lostByRename } from "../../collector/stored-state.ts";
 import { resolveDistribution, type DistributionSettings } from "../../artifact/distribution.ts";
 import { CONTRACT_DEFAULTS } from "../../brand.ts";
 import { definitionOf } from "../../fleet/components.ts";
@@ -94,12 +95,16 @@ export function findNewerNames(
     const { type } = parseId(component.id);
     const rename = renameOf(component.section, type);
     if (rename?.name !== type || !isBefore(version, rename.since)) return [];
+    const [lost] = blueprints.flatMap(({ spec }) => lostByRename(spec.config, component, rename.oldName) ?? []);
     const origin = definitionOf(blueprints, component);
     return [
       {
         code: "component_name_too_new",
         message: `upstream's ${distribution} ${version} does not know the name ${rename.name}, which is new in ${rename.since}`,
-        hint: `use ${rename.oldName}`,
+        hint:
+          lost === undefined
+            ? `use ${rename.oldName}`
+            : `use ${rename.since} or later; on hosts that have run ${type}, the name ${rename.oldName} abandons its ${lost}`,
         ...(origin === undefined ? {} : { origin, at: "key" }),
       },
     ];

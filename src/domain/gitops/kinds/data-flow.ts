@@ -58,6 +58,10 @@ const declaration = z
       examples: ["100%"],
     }),
     growth: growth.optional().meta({ description: "How much more it may send or accept, in items or bytes." }),
+    abandonState: z.boolean().optional().meta({
+      description:
+        "Confirms that the change abandons the queue on disk, offsets or consumer group. Name the ID from before the change.",
+    }),
     forecast: forecast.optional(),
     fleet: z.string().max(63).optional().meta({ description: "Limits the entry to this fleet of a shared policy." }),
     reason: z.string().max(200).optional().meta({
@@ -67,9 +71,9 @@ const declaration = z
   .superRefine((at, context) => {
     if ((at.exporter === undefined) === (at.receiver === undefined))
       context.addIssue(refuse("invalid_value", "must have either exporter or receiver"));
-    const hasAmount = at.drop !== undefined || at.growth !== undefined;
+    const hasAmount = at.drop !== undefined || at.growth !== undefined || at.abandonState === true;
     if (hasAmount === (at.forecast !== undefined))
-      context.addIssue(refuse("invalid_value", "must have drop or growth, or else forecast"));
+      context.addIssue(refuse("invalid_value", "must have drop, growth or abandonState, or else forecast"));
     if (at.forecast !== undefined && [at.fleet, at.exporter, at.signal].includes(undefined))
       context.addIssue(refuse("invalid_value", "must have fleet, exporter and signal for its forecast"));
   });
@@ -77,7 +81,18 @@ export type Declaration = z.output<typeof declaration>;
 export function keyOfDeclaration({ forecast: own, ...it }: Declaration): string {
   const figures =
     own === undefined ? [] : [own.items, own.bytes, own.margin, own.configuration, ...(own.lostServices ?? [])];
-  return JSON.stringify([it.exporter, it.receiver, it.signal, it.drop, it.growth, it.fleet, it.reason, ...figures]);
+  const state = it.abandonState === true ? [true] : [];
+  return JSON.stringify([
+    it.exporter,
+    it.receiver,
+    it.signal,
+    it.drop,
+    it.growth,
+    it.fleet,
+    it.reason,
+    ...figures,
+    ...state,
+  ]);
 }
 
 /** These are not the schema's defaults, because stored snapshots of earlier releases lack the fields. */

@@ -30,6 +30,7 @@ const host: HostReadiness = {
   connectedMs: NOW - 1_000,
   flow: null,
   backlog: null,
+  mustDrain: false,
 };
 const queue: QueueFacts = {
   slots: { cap: 2, inFlight: 1, trials: 0 },
@@ -68,6 +69,7 @@ const CAUSES: Record<WaitCode, Partial<AdmissionFacts>> = {
   last_delivering: { host: { ...host, host: "a" }, queue: { ...queue, kept: ["a"] } },
   updater_start: { host: { ...host, isAdopted: true, needsUpdater: true, isUpdaterConnected: false } },
   baseline: { host: { ...host, flow: unmeasured } },
+  stranded_queue: { host: { ...host, mustDrain: true } },
   queued_data: { host: { ...host, backlog: { streams: ["out logs otlp"], untilMs: NOW + 1 } } },
   newer_wave: { queue: { ...queue, returningWave: 1 } },
   failure_domain: { queue: { ...queue, busyDomains: ["a", "b"] } },
@@ -101,6 +103,7 @@ test("no gate, freeze or measurement delays a rollback, and a new host needs no 
     "removal",
     "last_delivering",
     "baseline",
+    "stranded_queue",
     "queued_data",
   ]);
   expect(skipped("first_config")).toEqual([
@@ -109,6 +112,7 @@ test("no gate, freeze or measurement delays a rollback, and a new host needs no 
     "removal",
     "last_delivering",
     "baseline",
+    "stranded_queue",
     "queued_data",
     "failure_domain",
     "slot",

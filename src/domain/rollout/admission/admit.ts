@@ -37,6 +37,8 @@ export type HostReadiness = {
   flow: BaselineFacts | null;
   /** Null if no exporter has a queue that is worth waiting for. */
   backlog: Backlog | null;
+  /** The change abandons a queue on disk that has data, and no user has confirmed that. */
+  mustDrain: boolean;
 };
 
 /** Facts about the other hosts of the rollout and the fleet that can delay the next offer. */
@@ -151,7 +153,8 @@ export const WAITS = {
     stopsQueue: true,
   },
   removal: {
-    message: "the change removes a receiver, exporter or connector that has traffic, which a user must confirm",
+    message:
+      "the change removes a receiver, exporter or connector that has traffic, or abandons stored state, which a user must confirm",
     applies: queued((it) => isChecked(it) && it.queue.awaitsConfirmation),
     stopsQueue: true,
   },
@@ -171,6 +174,10 @@ export const WAITS = {
     applies: queued(
       ({ host, ...it }) => isChecked(it) && host.flow !== null && baselineDueMs(host.flow, host.connectedMs, it.nowMs),
     ),
+  },
+  stranded_queue: {
+    message: "the change abandons an exporter's queue on disk, which still has data",
+    applies: queued((it) => isChecked(it) && it.host.mustDrain && queueDueMs({ untilMs: Infinity }, it.nowMs)),
   },
   queued_data: {
     message: "an exporter has queued data that its backend has not taken yet, which a restart could lose",

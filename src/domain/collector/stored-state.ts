@@ -1,0 +1,96 @@
+/** Queues on disk, offsets and consumer groups outlast a restart only if the next collector looks for them by the same name. */
+import { canonicalJson } from "../gitops/parse/plain-json.ts";
+import { valueAt } from "../value-at.ts";
+import type { Common } from "./catalog/columns.ts";
+import { settingAt, textsAt, usedIds, wiringOf, type Component } from "./config.ts";
+import { currentType, parseId, rowOf, typeOf } from "./id.ts";
+
+type Kind = "queue on disk" | "offsets" | NonNullable<Common["keeps"]>[0];
+type Place = { section: "receivers" | "exporters"; signal: string; id: string };
+/** `key` can contain secrets, so it is only compared. */
+type State = { what: Kind; key: string };
+/** A receiver or exporter, for one signal. `fromStart`: without state, it reads all that its sources still have. */
+export type Keeper = Place & { states: State[]; sources: string[]; fromStart: boolean };
+/** Stored as JSON. `id` is from before the change. */
+export type Abandoned = Place & { what: Kind; hasHeir: boolean; rereads: boolean };
+
+export function keepersOf(written: unknown): Keeper[] {
+  const wiring = wiringOf(written);
+  return [...new Set(wiring.pipelines.map((it) => it.signal))].flatMap((signal) =>
+    (["receivers", "exporters"] as const).flatMap((section) =>
+      usedIds(wiring, section, signal).map((id) => {
+        const at = (path: string): unknown => settingAt(valueAt(wiring.config, [section, id]), path);
+        const reads = section === "receivers" ? Object.values(rowOf(section, id).reads) : [];
+        const sources = reads.flatMap((it) => it.at).flatMap((path) => textsAt(at(path)));
+        const fromStart = at("start_at") === "beginning" || at("initial_offset") === "earliest";
+        return { section, signal, id, sources, fromStart, states: statesOf(wiring.config, { section, id }) };
+      }),
+    ),
+  );
+}
+
+const plainPath = (value: unknown): unknown => (typeof value === "string" ? value.replace(/(?<=.)\/$/, "") : value);
+
+function statesOf(config: unknown, { section, id }: Component, name = id): State[] {
+  const at = (path: string | undefined): unknown => settingAt(valueAt(config, [section, id]), path);
+  const { keeps, hasStableState } = rowOf(section, id);
+  const states: State[] = [];
+  const own = plainPath(at(keeps?.[1]) ?? keeps?.[2]);
+  if (keeps !== undefined && own !== undefined) states.push({ what: keeps[0], key: canonicalJson(own) });
+  const storage = at(section === "exporters" ? "sending_queue.storage" : "storage");
+  if (typeof storage !== "string" || at("sending_queue.enabled") === false) return states;
+  const file = { ...parseId(name), ...(hasStableState && { type: typeOf(name) }) };
+  const key = canonicalJson([file, storeOf(config, storage)]);
+  return [...states, { what: section === "exporters" ? "queue on disk" : "offsets", key }];
+}
+
+/** The extension's own name is no part of it. */
+function storeOf(config: unknown, id: string): unknown[] {
+  const [settings, { storesAt }] = [valueAt(config, ["extensions", id]) ?? {}, rowOf("extensions", id)];
+  if (storesAt === undefined || typeof settings === "string") return [typeOf(id), settings];
+  return [
+    typeOf(id),
+    ...Object.entries(storesAt).map(([path, usual]) => plainPath(settingAt(settings, path) ?? usual)),
+  ];
+}
+
+/** The offsets of a receiver that nothing replaces are of no use, but a removed exporter's queue still has data. */
+export function abandonedState(before: readonly Keeper[], after: readonly Keeper[]): Abandoned[] {
+  return before.flatMap((old) =>
+    old.states.flatMap(({ what, key }) => {
+      const { section, signal, id } = old;
+      const heirs = heirsOf(old, before, after);
+      const keeping = heirs.filter((it) => it.states.some((one) => one.key === key));
+      const moved = old.sources.filter((source) => !keeping.some((it) => it.sources.includes(source)));
+      const takers = heirs.filter((it) => keeping.length === 0 || it.sources.some((source) => moved.includes(source)));
+      if (takers.length === 0 && (heirs.length > 0 || section === "receivers")) return [];
+      return { section, signal, id, what, hasHeir: heirs.length > 0, rereads: takers.some((it) => it.fromStart) };
+    }),
+  );
+}
+
+/** The component itself, and those of its type that are new or get one of its sources. */
+function heirsOf(
+  { section, signal, id, sources }: Keeper,
+  before: readonly Keeper[],
+  after: readonly Keeper[],
+): Keeper[] {
+  const alike = (it: Keeper): boolean =>
+    it.section === section && it.signal === signal && currentType(section, it.id) === currentType(section, id);
+  return after.filter(alike).filter((it) => {
+    const had = before.find((one) => one.id === it.id && alike(one))?.sources;
+    return it.id === id || had === undefined || it.sources.some((one) => sources.includes(one) && !had.includes(one));
+  });
+}
+
+/** The object of "abandons". */
+export function describeAbandoned({ section, id, what, rereads }: Abandoned): string {
+  if (section === "exporters") return `the ${what} of exporter ${id}, so data that is still in it is not sent`;
+  return `the ${what} of receiver ${id}, so ${rereads ? "its sources are read again from the beginning" : "data may be skipped or read twice"}`;
+}
+
+/** What a component would abandon under another name of its type. */
+export function lostByRename(config: unknown, component: Component, type: string): Kind | undefined {
+  const renamed = statesOf(config, component, component.id.replace(parseId(component.id).type, type));
+  return statesOf(config, component).find(({ key }) => !renamed.some((it) => it.key === key))?.what;
+}
