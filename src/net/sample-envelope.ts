@@ -20,6 +20,8 @@ const MAX_UNPACKED_BYTES = 64 * 1024 ** 2;
 
 const summary = z.object({
   receivers: z.array(z.string()),
+  /** For each of `receivers`. */
+  behind: z.array(z.object({ receivers: z.array(z.string()), processors: z.array(z.string()) }).nullable()).optional(),
   seconds: z.number(),
   /** The share of the traffic that fitted into the sample. */
   keptShare: z.number(),

@@ -348,6 +348,32 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     expect([codes(blind?.effects), blind?.streams]).toEqual([["masked_values"], []]);
   });
 
+  test("an enriched sample gives the figures of a filter behind the enrichment, and none before it", async () => {
+    const heading = headingLine({ receiver: "otlp", behind: { receivers: ["otlp"], processors: ["k8s_attributes"] } });
+    const data = logSample(1_000).replaceAll("service.name", "k8s.namespace.name");
+    await site.repository.write({ "samples/private/demo.jsonl": `${heading}\n${data}` });
+    const enrich = adding("logs", "k8s_attributes", "{}");
+    await change(enrich);
+    await site.repository.git("commit", "-qam", "Before");
+    const drop = adding(
+      "logs",
+      "filter/team",
+      `{logs: {log_record: ['resource.attributes["k8s.namespace.name"] == "checkout"']}}`,
+    );
+    const resultOf = async (edits: readonly Edit[]) => {
+      await change(edits);
+      return (JSON.parse((await forecast("--against", "HEAD", "--json")).out) as { fleets: FleetForecast[] }).fleets[0];
+    };
+    const real = await resultOf([...drop, ...enrich]);
+    expect(real?.streams).toMatchObject([{ items: expect.closeTo(-0.2) }]);
+    expect(codes(real?.effects)).not.toContain("stub_dependent");
+    for (const edits of [
+      [...enrich, ...drop],
+      [...drop, ...adding("logs", "k8s_attributes", "{passthrough: true}")],
+    ])
+      expect(await resultOf(edits)).toMatchObject({ streams: [], notes: [{ code: "not_run" }] });
+  });
+
   test("a branch that is behind does not seem to undo newer commits", async () => {
     const { git, write } = site.repository;
     const first = await git("rev-parse", "HEAD");

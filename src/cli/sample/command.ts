@@ -7,7 +7,7 @@ import type { SampleOptions } from "./take-sample.ts";
 const { least, usual, most } = SAMPLE_LIMITS.seconds;
 
 const HELP = `
-Records what one host's receivers accept, before any processor, and writes it to samples/private/FLEET.jsonl. Only you
+Records what one host's receivers accept, by default before any processor, in samples/private/FLEET.jsonl. Only you
 can read that file, and Git ignores it. "myrctl forecast" and "myrctl plan" use it.
 
 The host must have consented (diagnostics.samples). Its collector reloads at the start and at the end, which has the
@@ -32,9 +32,15 @@ export function addSample(program: Command, context: Context): void {
     .option("--path <folder>", "Use this subfolder, like gitops.path")
     .option("--host <host>", "Use this host instead of the busiest one")
     .option("--seconds <n>", `How long to record, at most ${most}`, secondsOf, usual)
+    .option("--enriched", "Record behind k8s_attributes and resource_detection")
     .option("--reason <text>", "Reason, recorded in the audit log")
     .addOption(
-      new Option("--mask", "Mask the existing sample instead of taking one").conflicts(["host", "seconds", "reason"]),
+      new Option("--mask", "Mask the existing sample instead of taking one").conflicts([
+        "host",
+        "seconds",
+        "reason",
+        "enriched",
+      ]),
     )
     .addHelpText("after", HELP)
     .action(async (fleet: string, folder: string | undefined, options: SampleOptions) => {

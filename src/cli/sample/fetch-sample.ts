@@ -12,7 +12,7 @@ const MOST_DELAYS = 4;
 export async function startSample(
   api: Api,
   name: string,
-  request: { publicKey: string; seconds: number; host?: string; reason?: string },
+  request: { publicKey: string; seconds: number; host?: string; reason?: string; enriched?: boolean },
   say: (text: string) => void,
 ): Promise<StartedSample> {
   const post = (more: { warn?: boolean; host?: string }): Promise<StartedSample> =>

@@ -20,7 +20,17 @@ import { UsageError } from "../usage-error.ts";
 import { fetchSample, startSample } from "./fetch-sample.ts";
 import { prepareFiles, replaceFile } from "./sample-files.ts";
 
-export type SampleOptions = { path?: string; host?: string; seconds: number; reason?: string; mask?: boolean };
+export type SampleOptions = {
+  path?: string;
+  host?: string;
+  seconds: number;
+  reason?: string;
+  mask?: boolean;
+  enriched?: boolean;
+};
+
+const NOT_ENRICHED =
+  "warning: the sample is not enriched. That needs an updater newer than 0.5.0, and traffic in a pipeline that starts with enrichment and shares no receiver.";
 
 export async function takeSample(
   fleet: string,
@@ -31,7 +41,8 @@ export async function takeSample(
   const file = (await prepareFiles(fleet, folder, options.path)).private;
   const [api, { publicKey, privateKey }] = [await context.api(), createSampleKeys()];
   const only = options.host === undefined ? undefined : await uidOf(context, options.host);
-  const body = { publicKey, seconds: options.seconds, ...given({ host: only, reason: options.reason }) };
+  const { reason, enriched } = options;
+  const body = { publicKey, seconds: options.seconds, ...given({ host: only, reason, enriched }) };
   const say = (text: string): void => context.io.err(visible(text));
   const started = await startSample(api, fleet, body, say);
   const { hostName: host, unsampled } = started;
@@ -42,13 +53,13 @@ export async function takeSample(
   if (started.retryAfterSeconds !== null) return fail(`the exporters of ${host} do not keep up. Try another --host.`);
   say(`Recording on ${host} for ${started.seconds} s. Its collector reloads now, and again at the end.`);
 
-  const { requests, receivers, seconds, keptShare, wasInterrupted, isReloadDue } = decryptSample(
+  const { requests, receivers, behind, seconds, keptShare, wasInterrupted, isReloadDue } = decryptSample(
     await fetchSample(api, started),
     privateKey,
   );
   const sections = receivers.flatMap((receiver, at) => {
     const payloads = requests.flatMap((it) => (it.receiver === at ? bySender(it.json) : []));
-    return payloads.length === 0 ? [] : { receiver, payloads };
+    return payloads.length === 0 ? [] : { receiver, payloads, behind: behind?.[at] ?? undefined };
   });
   const { items: records, services } = tallyOf(sections.flatMap(({ payloads }) => payloads));
   if (wasInterrupted) say(`warning: the collector was restarted or changed, so the sample ended after ${seconds} s.`);
@@ -58,14 +69,16 @@ export async function takeSample(
   if (wasInterrupted && existsSync(file))
     return fail(`the sample is incomplete, so ${file} was kept. Repeat the command.`);
   const takenAt = new Date().toISOString();
-  const lines = sections.flatMap(({ receiver, payloads }) => [
-    headingLine({ receiver, host, takenAt }),
+  const lines = sections.flatMap(({ payloads, ...source }) => [
+    headingLine({ ...source, host, takenAt }),
     ...payloads.map(({ json }) => json),
   ]);
   await replaceFile(file, `${lines.join("\n")}\n`, 0o600);
-  const idle = receivers.filter(
-    (id) => !rowOf("receivers", id).isIdle && !sections.some(({ receiver }) => receiver === id),
+  const idle = [...new Set(receivers)].filter(
+    (id) =>
+      !rowOf("receivers", id).isIdle && !sections.some((it) => (it.behind?.receivers ?? [it.receiver]).includes(id)),
   );
+  if (enriched === true && sections.every((it) => it.behind === undefined)) say(NOT_ENRICHED);
   if (idle.length > 0) say(`note: the sample has nothing from ${listText(idle)}.`);
   if (unsampled.length > 0) say(`note: only other hosts have ${listText(unsampled)}.`);
   const names = [...services.keys()].toSorted();
@@ -107,7 +120,12 @@ export async function maskSample(
     .map((line, at) => {
       const [heading, request] = [headingOf(line), parseJson(line) as Plain | undefined];
       if (heading !== undefined)
-        return headingLine({ receiver: heading.receiver, takenAt: heading.takenAt, isMasked: true });
+        return headingLine({
+          receiver: heading.receiver,
+          behind: heading.behind,
+          takenAt: heading.takenAt,
+          isMasked: true,
+        });
       if (request === undefined || at === 0)
         throw new UsageError(`line ${at + 1} of ${files.private} is not as myrctl sample wrote it`);
       return JSON.stringify(maskRequest(request, noise));

@@ -4,6 +4,7 @@
  * up, and a setting that the dump does not show is unknown, not different. Components and pipelines are always shown.
  */
 import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
+import { HEAD_SUFFIX } from "../sampling/limits.ts";
 import { sameScalar } from "./config-scalars.ts";
 
 export type Difference = { path: string; sent: unknown; effective: unknown };
@@ -170,7 +171,11 @@ function differs(sent: unknown, effective: unknown, { differences, path }: Walk)
 /** Component ids are case-sensitive, and a collector trims both of their parts. */
 function componentOf(map: Record<string, unknown>, id: string): unknown {
   const found = [id, id.trim().replace(/ *\/ */, "/")].find((name) => Object.hasOwn(map, name));
-  return found === undefined ? ABSENT : map[found];
+  if (found === undefined) return ABSENT;
+  // A pipeline that a sample has split in two has not drifted.
+  const [head, tail] = [map[found + HEAD_SUFFIX], map[found]];
+  if (!isMap(head) || !isMap(tail) || !Array.isArray(head["processors"])) return tail;
+  return { ...tail, receivers: head["receivers"], processors: [head["processors"], tail["processors"] ?? []].flat() };
 }
 
 /** Built once for each map, because a search for each missing key takes quadratic time. */

@@ -10,6 +10,10 @@ export const sampleRequest = z.strictObject({
   seconds: sampleSeconds.default(SAMPLE_LIMITS.seconds.usual),
   host: uid.optional().describe("The UID of the collector or updater to use, instead of the busiest host."),
   reason: commandBody.unwrap().unwrap().shape.reason,
+  enriched: z
+    .boolean()
+    .optional()
+    .describe("Record behind `k8s_attributes` and `resource_detection`, in pipelines that start with them."),
   warn: z.boolean().optional().describe("If the reloads have `costs`, return them without starting the sample."),
 });
 export type SampleRequest = z.output<typeof sampleRequest>;

@@ -55,6 +55,7 @@ const request = z.discriminatedUnion("kind", [
     seconds: sampleSeconds,
     publicKey: samplePublicKey,
     warn: z.boolean().optional(),
+    enriched: z.boolean().optional(),
   }),
   /** `sample` is the ID of the request that started it. */
   z.object({ kind: z.literal("sample_part"), sample: z.guid(), part: z.int().min(0) }),

@@ -17,7 +17,7 @@ const note = (code: string, names: readonly string[], text: (list: string) => st
 export function coverageOf(
   revisions: Revisions,
   steps: Steps,
-  { runs, covered, unused, assumed }: RunPlan,
+  { runs, covered, unused, assumed, enriched }: RunPlan,
   streams: readonly StreamForecast[],
 ): { effects: Finding[]; notes: Finding[] } {
   const { after } = revisions;
@@ -32,7 +32,7 @@ export function coverageOf(
   const ids = (all: readonly { id: string }[]): string[] => all.map(({ id }) => id);
   return {
     effects: [
-      ...stubFindings(revisions, steps),
+      ...stubFindings(revisions, steps, enriched),
       ...note("masking_changed", ids(masks), (list) => `masking changes in ${list}`),
       ...note(
         "step_not_run",

@@ -1,8 +1,12 @@
 /** Decides what each receiver gets: a sample file, or else the tests' inputs and the built-in sample. */
 import { typeOf } from "../collector/id.ts";
+import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import type { Feed, Graph } from "../pipeline-test/graph.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
+import { CannotTest } from "../pipeline-test/problem.ts";
 import { SIGNALS } from "../pipeline-test/test-schema.ts";
+import { listText } from "../plural.ts";
+import { leadingEnrichment, type Behind } from "../sampling/enrichment.ts";
 import { builtInPayload } from "./built-in-sample.ts";
 import { mentionedHeaders, mentionedNames } from "./mentioned-names.ts";
 import { endsOf, keyOf, pipelinesOf, uniqueEnds, type End } from "./routes.ts";
@@ -11,6 +15,7 @@ import type { Settings } from "./stand-ins.ts";
 import { SENDER_MARK } from "./tally.ts";
 
 export type SampleFile = SampleData & Partial<Heading> & { name: string };
+export type Enriched = Behind & Pick<End, "signal">;
 export type TestInput = Settings & { feeds: Feed[] };
 export type Samples = { files: readonly SampleFile[]; tests: readonly TestInput[] };
 /** `oldIds`: the former ID of each renamed receiver. Everything else uses the new IDs. */
@@ -18,7 +23,7 @@ export type Revisions = { before: Graph; after: Graph; oldIds: ReadonlyMap<strin
 /** One start of a collector for each revision. */
 export type Run = { isBuiltIn: boolean; settings: Settings; feeds: Feed[] };
 /** `covered`: the keys of the receivers that the user's sample represents. `unused`: files that no pipeline takes. `assumed`: covered receivers whose data is only assumed to be like another's. */
-export type RunPlan = { runs: Run[]; covered: Set<string>; unused: string[]; assumed: string[] };
+export type RunPlan = { runs: Run[]; covered: Set<string>; unused: string[]; assumed: string[]; enriched: Enriched[] };
 
 export function receiversOf({ before, after, oldIds }: Revisions): End[] {
   const newIds = new Map(Array.from(oldIds, ([id, old]) => [old, id]));
@@ -53,15 +58,47 @@ export function planRuns(revisions: Revisions, { files, tests }: Samples, nowMs:
       return { receiver: it.id, payloads: [builtInPayload(receiver, mentioned, nowMs)], ...sent };
     });
   const feeds = placed.flatMap(({ places }) => places.map(({ feed }) => ({ ...feed, ...sent })));
-  const own = feeds.length > 0 ? [{ isBuiltIn: false, settings, feeds }] : testRuns(tests, settings);
+  const enriched = files.flatMap((it) => enrichedIn(it, revisions));
+  // A test's stub must not add its attributes to those of the real processor.
+  const stubs = Object.fromEntries(
+    Object.entries(settings.stubs ?? {}).filter(([id]) => !enriched.some((it) => it.processors.includes(id))),
+  );
+  const sampled = [...feeds.map((it) => it.receiver), ...enriched.flatMap((it) => it.receivers)];
+  const own =
+    feeds.length > 0 ? [{ isBuiltIn: false, settings: { ...settings, stubs }, feeds }] : testRuns(tests, settings);
   return {
     runs: [...own, ...(builtIn.length > 0 ? [{ isBuiltIn: true, settings, feeds: builtIn }] : [])],
     covered: feeds.length > 0 ? fromFiles : new Set(tests.flatMap((it) => it.feeds.flatMap(endsOfFeed)).map(keyOf)),
     unused: placed.flatMap(({ file, places }) => (places.length === 0 ? file.name : [])),
     assumed: placed
       .flatMap(({ file, places }) => (file.receiver === undefined ? [] : places.flatMap(({ covers }) => covers)))
-      .flatMap(({ id }) => (feeds.some(({ receiver }) => receiver === id) ? [] : id)),
+      .flatMap(({ id }) => (sampled.includes(id) ? [] : id)),
+    enriched,
   };
+}
+
+/** Throws CannotTest unless both revisions enrich the data as the host did, because that cannot be undone. */
+function enrichedIn({ behind, payloads }: SampleFile, { before, after, oldIds }: Revisions): Enriched[] {
+  const signal = payloads[0]?.signal;
+  if (behind === undefined || signal === undefined) return [];
+  const { receivers, processors } = behind;
+  const sampledOf = (ids: readonly string[]): number =>
+    receivers.filter((id) => ids.some((it) => (oldIds.get(it) ?? it) === (oldIds.get(id) ?? id))).length;
+  const fed = [...before.pipelines, ...after.pipelines].filter(
+    (it) => it.signal === signal && sampledOf(it.receivers) > 0,
+  );
+  const [was, is] = [before, after].map(({ config }) =>
+    canonicalJson(processors.map((id) => mapAt(config, "processors", id))),
+  );
+  const fits = fed.every(
+    (it) =>
+      sampledOf(it.receivers) === receivers.length &&
+      processors.every((id, at) => leadingEnrichment(it.processors)[at] === id),
+  );
+  if (fits && was === is) return [{ ...behind, signal }];
+  throw new CannotTest(
+    `the sample was taken behind ${listText(processors)}, and a revision differs before that point. Take one without --enriched.`,
+  );
 }
 
 const endsOfFeed = ({ receiver: id, lines, payloads }: Feed): End[] =>

@@ -3,6 +3,7 @@ import { z } from "zod";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapsAt, OTLP, parseJson, type Payload } from "../pipeline-test/otlp.ts";
 import { SIGNALS, type Signal } from "../pipeline-test/test-schema.ts";
+import { behindSchema } from "../sampling/enrichment.ts";
 import { pointsOf } from "./tally.ts";
 
 /** The limit for all sample files of one fleet together. */
@@ -20,6 +21,7 @@ export type SampleData = { payloads: Payload[]; recorded: () => Payload[]; recor
 const heading = z.object({
   myriarch: z.object({
     receiver: z.string(),
+    behind: behindSchema.optional(),
     host: z.string().optional(),
     takenAt: z.string().optional(),
     isMasked: z.boolean().optional(),

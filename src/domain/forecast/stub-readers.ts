@@ -4,7 +4,9 @@ import { stepRowOf } from "../collector/id.ts";
 import { selectionOf } from "../collector/steps.ts";
 import { connects, type Graph, type Pipeline } from "../pipeline-test/graph.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
+import { leadingEnrichment } from "../sampling/enrichment.ts";
 import { namesText, type Finding } from "./comparison.ts";
+import type { Enriched } from "./plan-runs.ts";
 import type { Step } from "./stand-ins.ts";
 
 export const STUB_DEPENDENT = "stub_dependent";
@@ -13,24 +15,36 @@ type Side = "before" | "after";
 /** `chain` is equal in two revisions if the steps around the stub are. */
 type Stub = { id: string; readers: string[]; chain: string };
 
-export function stubFindings(graphs: Record<Side, Graph>, steps: Record<Side, ReadonlyMap<string, Step>>): Finding[] {
-  const sides = [stubsOf(graphs.before, steps.before), stubsOf(graphs.after, steps.after)];
+export function stubFindings(
+  graphs: Record<Side, Graph>,
+  steps: Record<Side, ReadonlyMap<string, Step>>,
+  enriched: readonly Enriched[],
+): Finding[] {
+  const sides = [stubsOf(graphs.before, steps.before, enriched), stubsOf(graphs.after, steps.after, enriched)];
   const isKept = ({ chain }: Stub): boolean => sides.every((all) => all.some((it) => it.chain === chain));
   const open = sides.flat().filter((it) => it.readers.length > 0 && !isKept(it));
   if (open.length === 0) return [];
   const names = (of: (stub: Stub) => string | string[]): string => namesText([...new Set(open.flatMap(of))]);
   const why = `${names((it) => it.readers)} may read what the stubbed ${names((it) => it.id)} would add`;
-  return [{ code: STUB_DEPENDENT, message: `the result is unknown, because ${why}` }];
+  const mayHelp =
+    enriched.length === 0 &&
+    open.every((it) => graphs.before.pipelines.some(({ processors }) => leadingEnrichment(processors).includes(it.id)));
+  const advice = mayHelp ? "; try `myrctl sample --enriched`" : "";
+  return [{ code: STUB_DEPENDENT, message: `the result is unknown, because ${why}${advice}` }];
 }
 
-function stubsOf(graph: Graph, steps: ReadonlyMap<string, Step>): Stub[] {
+function stubsOf(graph: Graph, steps: ReadonlyMap<string, Step>, enriched: readonly Enriched[]): Stub[] {
   return graph.pipelines.flatMap((pipeline) => {
     const all = idsFrom(graph, pipeline)
       .filter((id) => stepRowOf(id).test !== "bypassed" && stepRowOf(id).batchesBy === undefined)
       .flatMap((id) => steps.get(id) ?? []);
     const chain = [pipeline.signal, ...all.map(({ text }) => text)].join("\n");
+    const sampled = enriched.find(
+      (it) => it.signal === pipeline.signal && pipeline.receivers.every((id) => it.receivers.includes(id)),
+    );
     return all.flatMap(({ id, runs, text }, at) => {
       if (runs || selectionOf(id) !== undefined || !pipeline.processors.includes(id)) return [];
+      if (sampled?.processors.includes(id) === true) return [];
       // Enrichment adds only resource attributes. Any other processor may change anything.
       const reads = (it: Step): boolean => stepRowOf(id).test !== "stubbed" || readsResource(graph, it.id, text);
       return {

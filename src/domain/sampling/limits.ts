@@ -12,5 +12,7 @@ export const SAMPLE_LIMITS = {
 } as const;
 
 export const TAP_NAME = "myriarch-sample";
+/** Follows a pipeline's ID in that of its first part, while a sample splits it. */
+export const HEAD_SUFFIX = `/${TAP_NAME}`;
 
 export const isTap = (componentId: string): boolean => componentId.includes(`/${TAP_NAME}`);

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
 import { draw } from "../../sim/draw.ts";
+import { compareConfig } from "../agents/config-compare.ts";
 import { topologyOf } from "../data-flow/topology.ts";
 import type { SamplingFacts } from "../rollout/admission/admit.ts";
 import { blocker, type BlockerKind } from "../rollout/blockers.ts";
@@ -34,6 +35,22 @@ describe("the tap", () => {
     ).toEqual(["logs file_log/a: b", "logs otlp", "metrics otlp"]);
     expect(outputs.filter(({ id }) => !isTap(id))).toEqual(topologyOf(parse(text)).outputs);
     expect(withoutTap(tapped?.text ?? "")).toBe(text);
+  });
+
+  test.each<[string[], object, string[]]>([
+    [["memory_limiter", "k8s_attributes", "resourcedetection", "filter"], {}, ["k8s_attributes", "resourcedetection"]],
+    [["k8s_attributes", "transform", "resourcedetection"], {}, ["k8s_attributes"]],
+    [["transform", "k8s_attributes"], {}, []],
+    [["k8s_attributes"], { "logs/raw": { receivers: ["otlp"], exporters: ["debug"] } }, []],
+  ])("for an enriched sample of %j beside %j is behind %j, and is no drift", (processors, more, expected) => {
+    const config = {
+      ...base,
+      service: { pipelines: { ...pipelines, logs: { ...pipelines.logs, processors }, ...more } },
+    };
+    const { text = "", behind = [] } = withTap(stringify(config), "", "", undefined, true) ?? {};
+    expect(behind.flatMap((it) => it?.processors ?? [])).toEqual(expected);
+    expect(compareConfig(config, parse(text)).differences).toEqual([]);
+    expect(withoutTap(text)).toBe(stringify(config));
   });
 
   test.each(["", "a: [", "service: {}\n", JSON.stringify(base)])("is not added to %j", (text) => {

@@ -4,6 +4,7 @@
  */
 import { isMap, isScalar, parseDocument, type YAMLMap } from "yaml";
 import { topologyOf } from "../data-flow/topology.ts";
+import { splitsOf, type Behind } from "./enrichment.ts";
 import { TAP_NAME } from "./limits.ts";
 
 const MARK = ` # ${TAP_NAME}`;
@@ -23,13 +24,26 @@ export const BATCHERS: readonly [Entry, ...Entry[]] = [
   ],
 ];
 
-/** `receivers`: the receiver at index N is exported to `URL/N`. */
-export type Tapped = { text: string; receivers: string[] };
+/** `receivers`: the receiver at index N is exported to `URL/N`. With `behind[N]`, it stands for a whole pipeline. */
+export type Tapped = { text: string; receivers: string[]; behind: (Behind | null)[] };
 
 /** Undefined if the text is not a block mapping with a pipeline, as the supervisor writes it. */
-export function withTap(text: string, url: string, token: string, batcher: Entry = BATCHERS[0]): Tapped | undefined {
+export function withTap(
+  text: string,
+  url: string,
+  token: string,
+  batcher: Entry = BATCHERS[0],
+  isEnriched = false,
+): Tapped | undefined {
   const document = parseDocument(text, { logLevel: "silent" });
-  const inputs = document.errors.length > 0 ? [] : topologyOf(document.toJS()).inputs;
+  const config: unknown = document.errors.length > 0 ? {} : document.toJS();
+  const splits = isEnriched ? splitsOf(config) : [];
+  const inputs = [
+    ...splits.map(({ connector: id, signal }) => ({ id, signal })),
+    ...topologyOf(config).inputs.filter(
+      ({ id, signal }) => !splits.some((it) => it.signal === signal && it.behind.receivers.includes(id)),
+    ),
+  ];
   const receivers = [...new Set(inputs.map(({ id }) => id))].slice(0, MAX_RECEIVERS);
   if (receivers.length === 0) return undefined;
   const [batch, exporterOf] = [batcher[0], (at: number) => `otlp_http/${TAP_NAME}-${at}`];
@@ -43,8 +57,14 @@ export function withTap(text: string, url: string, token: string, batcher: Entry
     [["service", "pipelines"], pipelines] as const,
     [["exporters"], exporters] as const,
     [["processors"], [batcher]] as const,
-  ].reduce<string | undefined>((it, [path, entries]) => it && insert(it, path, entries), text);
-  return tapped === undefined || withoutTap(tapped) !== text ? undefined : { text: tapped, receivers };
+    [["connectors"], splits.map((it): Entry => [it.connector, {}])] as const,
+  ].reduce<string | undefined>(
+    (it, [path, entries]) => it && insert(it, path, entries),
+    splits.reduce((it, { id, parts }) => replacePipeline(it, id, parts), text),
+  );
+  if (tapped === undefined || withoutTap(tapped) !== text) return undefined;
+  const behind = receivers.map((id) => splits.find((it) => it.connector === id)?.behind ?? null);
+  return { text: tapped, receivers: receivers.map((id, at) => behind[at]?.receivers[0] ?? id), behind };
 }
 
 /** A slow or dead reader loses the sample, and never delays the collector's own pipelines. */
@@ -69,7 +89,17 @@ type Entry = [id: string, settings: object];
 const linesOf = (entries: readonly Entry[], indent: string): string =>
   entries.map(([id, settings]) => `${indent}${JSON.stringify(id)}: ${JSON.stringify(settings)}${MARK}\n`).join("");
 
+function replacePipeline(text: string, id: string, entries: readonly Entry[]): string {
+  const all = parseDocument(text, { logLevel: "silent" }).getIn(["service", "pipelines"], true);
+  const { key, value } = (isBlock(all) ? all.items : []).find((it) => isScalar(it.key) && it.key.value === id) ?? {};
+  if (!isScalar(key) || !isMap(value) || !key.range || !value.range) return "";
+  const [start, end] = [text.lastIndexOf("\n", key.range[0]) + 1, text.slice(0, value.range[1]).trimEnd().length];
+  const hidden = text.slice(start, end).replaceAll(/^/gm, HIDDEN);
+  return text.slice(0, start) + linesOf(entries, text.slice(start, key.range[0])) + hidden + text.slice(end);
+}
+
 function insert(text: string, path: readonly string[], entries: readonly Entry[]): string | undefined {
+  if (entries.length === 0) return text;
   const document = parseDocument(text, { logLevel: "silent" });
   const [root, section] = [document.contents, document.getIn(path, true)];
   const lineOf = (at: number): number => text.lastIndexOf("\n", at - 1) + 1;

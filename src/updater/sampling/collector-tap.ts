@@ -106,7 +106,9 @@ export class CollectorTap {
       if (rejection === undefined) return text;
       first ??= rejection;
     }
-    return { reason: `the collector needs otlp_http, and batch or queue_batch, for a sample: ${first}` };
+    return {
+      reason: `the collector needs otlp_http, and batch or queue_batch, for a sample, and forward for an enriched one: ${first}`,
+    };
   }
 
   private async untilStarted(): Promise<void> {

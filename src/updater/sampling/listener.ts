@@ -8,7 +8,14 @@ import { Reservoir, servicesIn } from "../../domain/sampling/reservoir.ts";
 import { TOKEN_HEADER } from "../../domain/sampling/tap.ts";
 import type { TappedRequest } from "../../net/sample-envelope.ts";
 
-export type Listener = { url: string; token: string; kept: Reservoir<TappedRequest<Buffer>>; close: () => void };
+/** While `isPaused`, it keeps nothing. */
+export type Listener = {
+  url: string;
+  isPaused: boolean;
+  token: string;
+  kept: Reservoir<TappedRequest<Buffer>>;
+  close: () => void;
+};
 
 const MAX_REQUEST_BYTES = SAMPLE_LIMITS.bytes / 2;
 /** No ordinary user can listen on these, and so cannot take over the tap if the updater dies. */
@@ -17,6 +24,7 @@ const PRIVILEGED_PORTS = [1_017, 1_013, 1_009, 1_005];
 export async function openListener(): Promise<Listener> {
   const token = randomBytes(16).toString("hex");
   const kept: Listener["kept"] = new Reservoir(SAMPLE_LIMITS.bytes, Math.random);
+  const state = { isPaused: false };
   const server = createServer((request, response) => {
     const [source, receiver] = /^\/(\d{1,2})\/v1\/(?:logs|traces|metrics)$/.exec(request.url ?? "") ?? [];
     if (source === undefined || request.headers[TOKEN_HEADER] !== token) {
@@ -26,7 +34,7 @@ export async function openListener(): Promise<Listener> {
     bodyOf(request).then(
       (json) => {
         response.writeHead(200, { "content-type": "application/json" }).end("{}");
-        if (json === undefined) return;
+        if (json === undefined || state.isPaused) return;
         const services = servicesIn(json.toString("latin1"));
         return kept.add({ item: { receiver: Number(receiver), json }, bytes: json.length, source, services });
       },
@@ -35,7 +43,7 @@ export async function openListener(): Promise<Listener> {
   });
   await listen(server, process.getuid?.() === 0 ? PRIVILEGED_PORTS : []);
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { url, token, kept, close: () => server.close().closeAllConnections() };
+  return Object.assign(state, { url, token, kept, close: () => server.close().closeAllConnections() });
 }
 
 async function listen(server: Server, [port = 0, ...others]: readonly number[]): Promise<void> {

@@ -22,6 +22,8 @@ type RequestOf<K> = Extract<HostRequest, { kind: K }>;
 type Recording = { id: string; seconds: number; tapped: Tapped; listener: Listener; encrypt: Encrypt };
 
 const POLL_MS = 500;
+/** After a reload, `k8s_attributes` adds nothing until it has listed the pods. */
+const WARM_UP_MS = 10_000;
 /** The time that a user has to read the costs and cancel. */
 const WARNING_SECONDS = 10;
 /** How late the repeated request may come. */
@@ -81,7 +83,9 @@ export class Sampler {
     const listener = await openListener();
     try {
       const config = await this.tap.config();
-      const choices = BATCHERS.flatMap((batcher) => withTap(config, listener.url, listener.token, batcher) ?? []);
+      const choices = BATCHERS.flatMap(
+        (batcher) => withTap(config, listener.url, listener.token, batcher, it.enriched) ?? [],
+      );
       const [tapped] = choices;
       if (tapped === undefined) return answer(refused("the collector has no pipeline with a receiver"));
       const reason = whyNoReload(parseConfig(config), await this.deps.launch());
@@ -89,6 +93,7 @@ export class Sampler {
       const costs = reloadCosts(parseConfig(config)).slice(0, SAMPLE_LIMITS.costs);
       if (it.warn === true && costs.length > 0)
         return answer({ kind: "sample", costs, retryAfterSeconds: WARNING_SECONDS });
+      listener.isPaused = tapped.behind.some((one) => one !== null);
       let notAdded: NotAdded | undefined = { reason: "an update is in progress" };
       await this.deps.whileIdle(async () => {
         notAdded = await this.tap.add(
@@ -117,14 +122,18 @@ export class Sampler {
     return { kind: "sample", retryAfterSeconds: Math.ceil(why.delayMs / 1_000) };
   }
 
-  private async record({ id, seconds, tapped, listener: { kept }, encrypt }: Recording): Promise<void> {
+  private async record({ id, seconds, tapped, listener, encrypt }: Recording): Promise<void> {
     const { host, signal, atRest } = this.deps;
-    const [fromMs, run] = [host.clock.monotonicMs(), await this.tap.run()];
-    const elapsed = (): number => (host.clock.monotonicMs() - fromMs) / 1_000;
+    const [{ kept }, { receivers, behind }] = [listener, tapped];
+    const [fromMs, run] = [host.clock.monotonicMs() + (listener.isPaused ? WARM_UP_MS : 0), await this.tap.run()];
+    const elapsed = (): number => Math.max(0, host.clock.monotonicMs() - fromMs) / 1_000;
     const isTapped = async (): Promise<boolean> =>
       run !== undefined && (await this.tap.run()) === run && (await this.tap.config()) === tapped.text;
-    while (elapsed() < seconds && !signal.aborted && (await isTapped())) await host.clock.sleep(POLL_MS);
-    const about = { receivers: tapped.receivers, seconds: Math.round(elapsed()), wasInterrupted: elapsed() < seconds };
+    while (elapsed() < seconds && !signal.aborted && (await isTapped())) {
+      await host.clock.sleep(POLL_MS);
+      listener.isPaused &&= elapsed() === 0;
+    }
+    const about = { receivers, behind, seconds: Math.round(elapsed()), wasInterrupted: elapsed() < seconds };
     const [items, keptShare] = [kept.items(), kept.offeredBytes === 0 ? 1 : kept.keptBytes / kept.offeredBytes];
     const isReloadDue = !(await this.tryRemoval());
     if (signal.aborted) return;
