@@ -212,6 +212,12 @@ test.each<[string, Case, FlowState, number?]>([
   ["nothing changes", { after: WELL, untilS: 30 }, "passed"],
   ["the window is not over", { after: WELL, untilS: 25 }, "checking"],
   ["a closed port", { after: closedPort, comparison: WELL }, "regressed", 30],
+  [
+    "a 401, while a comparison host has a batch on its way",
+    { after: rejected, comparison: (s) => (s < 25 ? undefined : to({ otlp: [s === 25 ? 60 : 80, 0, 0] })(s)) },
+    "regressed",
+    35,
+  ],
   ["a 401", { after: rejected, comparison: WELL }, "regressed", 30],
   ["the first traffic gets a 401", { before: at(0), after: rejected, untilS: 5 }, "unconfirmed"],
   ["the first traffic meets a closed port", { before: at(0), after: closedPort }, "regressed", 30],

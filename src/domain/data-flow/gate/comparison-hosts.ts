@@ -84,6 +84,8 @@ function stateOf(probe: Probe, total: Totals): Answer["is"] {
   const bad = periods.filter((_, at) => readings[at] === "bad");
   // A comparison host that has just recovered has caught up, while the updated host may still be waiting to retry.
   const hadErrors = isError(probe.rule) && bad.filter((it) => read({ ...probe, least: 0 }, it) === "bad").length >= 2;
-  const hasLasted = hadErrors || (reading === "bad" && readings.slice(0, -1).includes("bad"));
+  // One short report may only lack a batch that is on its way.
+  const least = probe.rule === "output_fell" || probe.rule === "queue_grows" ? 2 : 1;
+  const hasLasted = hadErrors || (reading === "bad" && bad.length >= least && readings.slice(0, -1).includes("bad"));
   return hasLasted && bad.length >= readings.filter((it) => it === "good").length ? "affected" : otherwise;
 }
