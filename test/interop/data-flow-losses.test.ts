@@ -63,6 +63,10 @@ describe.skipIf(skipPeers() !== undefined)("a loss on real collectors", () => {
         return hosts.unconfirmed === 1 && delivery?.hosts.losing === 1 && waves[0]?.dataFlow?.returnsAt !== undefined;
       };
       await pollApi("the canary is shown as losing data, with the time of its return", isShown, WAIT_MS, { explain });
+      const canary = (await api.collectors()).find(({ hostName }) => hostName === CANARY);
+      expect(await api.get(`/api/v1/agents/${canary?.uid}/explain`)).toMatchObject({
+        says: expect.stringContaining(SAMPLER),
+      });
       await until(n, "threshold");
       expect(await phases(n)).toEqual({ [CANARY]: "rolled_back", [COMPARISON]: "pending", [GATEWAY]: "pending" });
       await areDelivering();

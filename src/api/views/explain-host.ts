@@ -10,7 +10,9 @@ import type { HostExplained } from "../../domain/explain/host-verdict.ts";
 import {
   explainDeparture,
   explainRefusal,
+  doubtOf,
   refusalText,
+  withDoubt,
   withSilence,
   withStall,
   withUnresponsive,
@@ -96,7 +98,8 @@ export async function explainWhole(
             }),
       );
   const withheld = (await readAppliedWithheld(pool)).find((it) => it.changedFleets.includes(agent.fleet ?? ""));
-  const { verdict, says, next, waitsFor, todo } = broken ? withBrokenFleet(explained, broken) : explained;
+  const shown = agent.stall === null && agent.connected ? withDoubt(explained, agent.hostName, target) : explained;
+  const { verdict, says, next, waitsFor, todo } = broken ? withBrokenFleet(shown, broken) : shown;
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -207,6 +210,7 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
     isHeld:
       isHeld(holdsAgainst(rollout, intentOf(rollout, { ...currentOf(row), part: null }))) &&
       !isFinalState(rollout.state),
+    doubt: phase === "succeeded" && !isBack && rollout.state !== "succeeded" ? doubtOf(row.flow) : undefined,
     isUnreturned: isBack && code === "aborted" && rollout.control.isOvertaken !== true,
     explained: explainRow(row, await readExplainedRollout(pool, rollout, now), now),
   };

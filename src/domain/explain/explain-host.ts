@@ -25,6 +25,8 @@ export type HostTarget = {
   isHeld: boolean;
   /** True if the rollback was aborted before it restored this host, and can be repeated. */
   isUnreturned?: boolean;
+  /** The data flow gate's finding, if the host keeps a change that it has not confirmed. */
+  doubt?: string | undefined;
   explained: Explained;
 };
 export type HostFacts = {

@@ -1,6 +1,8 @@
 /** Causes that come before all others: the server refuses a host, the host has left, or the host's data does not arrive. */
 import { type Silence } from "../data-flow/delivery/host-silence.ts";
 import { silenceText } from "../data-flow/describe/delivery.ts";
+import type { ShownCheck } from "../data-flow/gate/wave-flow.ts";
+import type { HostTarget } from "./explain-host.ts";
 import type { HostExplained } from "./host-verdict.ts";
 import { instantText } from "./explain-time.ts";
 
@@ -45,6 +47,17 @@ export const explainDeparture = (
 export function withStall(other: HostExplained, hostName: string, stall: string): HostExplained {
   const todo = `read the exporter's error with \`myrctl logs ${hostName}\`, and check the backend's address and credential`;
   return withLoss(other, `${hostName} is ${stall}`, todo);
+}
+
+export const doubtOf = (flow: ShownCheck | null | undefined): string | undefined =>
+  flow?.state === "unconfirmed" || flow?.state === "backend" ? flow.says : undefined;
+
+/** The host does run its desired state, so its verdict stays. */
+export function withDoubt(other: HostExplained, hostName: string, target: HostTarget | null): HostExplained {
+  if (target?.doubt === undefined) return other;
+  const says = `the data flow of ${hostName} is not confirmed: ${target.doubt}. ${other.says.replace(", as desired", "")}`;
+  const todo = `see the next step with \`myrctl describe rollout ${target.rollout}\``;
+  return other.todo === null ? { ...other, says, waitsFor: "person", todo } : { ...other, says };
 }
 
 export const unresponsiveText = (sinceMs: number): string =>

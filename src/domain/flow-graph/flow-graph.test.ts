@@ -113,6 +113,17 @@ test("edges have the rates before and after a drop, and none without reports", (
   });
 });
 
+test("an exporter whose items wait for their batch is not behind", () => {
+  const yaml = stringify({
+    exporters: { otlp: { sending_queue: { batch: { flush_timeout: "50s" } } } },
+    service: { pipelines: { logs: { receivers: ["otlp"], exporters: ["otlp"] } } },
+  });
+  const graphs = [3_000, 0].map((sent) =>
+    draw([], [sample({}, { sent, queueSize: 30 })], { structure: structureOf(yaml, yaml) }),
+  );
+  expect(graphs.map(({ answer }) => answer.verdict)).toEqual(["delivering", "degraded"]);
+});
+
 test("an exporter that queues gets what its pipeline passes on", () => {
   expect(draw([], [sample({}, { sent: 0, queueSize: 50 })]).components.at(-1)).toMatchObject({
     incoming: 100,

@@ -65,7 +65,10 @@ class Builder {
       if (counts === undefined || counts.stuck.length + counts.queueing.length === 0) continue;
       const inputs = this.graph.edges.flatMap(({ to, rate }) => (to === shown.key ? [rate] : []));
       shown.incoming = inputs.length === 0 ? null : total(inputs);
-      const handled = { offered: shown.incoming ?? 0, measured: counts.offered };
+      // The latest items wait for their batch.
+      const due = 1 - (node.part?.flushMs ?? 0) / this.measures.windowMs;
+      const handled = { offered: due * (shown.incoming ?? 0), measured: counts.offered };
+      if (due < 0 && counts.error === undefined) node.counts = { ...counts, stuck: [] };
       if (counts.stuck.length === 0 && fallsShort(handled, counts.queueing.length / this.measures.hosts))
         node.counts = { ...counts, stuck: counts.queueing };
     }

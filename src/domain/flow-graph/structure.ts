@@ -5,6 +5,7 @@ import {
   bufferMs,
   connectionOf,
   isLimiter,
+  queueFlushMs,
   readsLines,
   sampledShare,
   warmsUp,
@@ -27,6 +28,8 @@ export type Part = Component & {
   /** False if a difference between the processor's counters is no drop. */
   isCountable: boolean;
   blind: string | null;
+  /** How long an exporter keeps data queued for its batch. */
+  flushMs: number;
 };
 /** `masked` is the configuration's text without its secrets. */
 export type Structure = { masked: string | null; pipelines: Pipeline[]; parts: Part[] };
@@ -59,6 +62,7 @@ export function structureOf(yaml: string, masked: string): Structure {
       ports: listeners.map(({ port }) => port),
       kept: sampledShare(id, settings),
       isCountable: !isLimiter(id) && !warmsUp(id) && bufferMs(id, settings) === 0,
+      flushMs: queueFlushMs(settings),
       blind: kind === "exporter" ? whyBlind(id, settings) : null,
     };
   });

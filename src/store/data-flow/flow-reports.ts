@@ -224,9 +224,9 @@ export const isStalled = (alias: string, now = "now()"): string =>
 
 const FAILED_RATES = RATE_COLUMNS.flatMap(({ outcome }, i) => (outcome === "failed" ? [i + 1] : []));
 
-/** SQL: the only sign of a stall is a queue that has just filled. A collector's queue includes its requests in flight. */
-export const mayBeInFlight = (alias: string): string =>
-  `(${alias}.delivery = 'stalled' and ${alias}.at < ${alias}.stalled_since + interval '${FLOW_TIMING.inFlightMs} ms'
+/** SQL: the only sign of a stall is a queue that has just filled. A collector's queue includes requests in flight, and those that wait for their batch. */
+export const mayBeInFlight = (alias: string, flushMs = "0"): string =>
+  `(${alias}.delivery = 'stalled' and ${alias}.at < ${alias}.stalled_since + (${FLOW_TIMING.inFlightMs} + ${flushMs}) * interval '1 ms'
      and 0 < any(array[${FAILED_RATES.map((i) => `${alias}.rates[${i}]`).join(", ")}]) is not true)`;
 
 /** Like `isStalled`, but a host that has never delivered counts from its first failure. For display, not for gates. */

@@ -49,13 +49,22 @@ export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
   );
   const changes = await readFlowChanges(db, pairs);
   const { redirected, persistent } = exemptionsOf(changes);
+  const flushMs = Math.max(0, ...changes.flatMap((it) => it.outputs).map(({ after }) => after?.flushMs ?? 0));
   const stranded = strandedBy(changes, hasStreams(row));
   await db.query(
-    `with exempt as (insert into queue_exemptions (fleet, n, redirected, persistent, stranded)
-         values ($1, $2, $4, $5, nullif($6::jsonb, '[]')) on conflict do nothing)
+    `with exempt as (insert into queue_exemptions (fleet, n, redirected, persistent, stranded, flush_ms)
+         values ($1, $2, $4, $5, nullif($6::jsonb, '[]'), $7) on conflict do nothing)
      insert into flow_streams (fleet, n, key, stream) select $1, $2, it->>'key', it from jsonb_array_elements($3) it
      on conflict do nothing`,
-    [row.fleet, row.n, jsonb(hasStreams(row) ? streamsOf(changes) : []), redirected, persistent, jsonb(stranded)],
+    [
+      row.fleet,
+      row.n,
+      jsonb(hasStreams(row) ? streamsOf(changes) : []),
+      redirected,
+      persistent,
+      jsonb(stranded),
+      flushMs,
+    ],
   );
 }
 

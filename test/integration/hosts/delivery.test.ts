@@ -86,6 +86,22 @@ it("notifies once of a loss that began with a rollout, across a crash, and once 
   expect((await notes("lost")).map(({ kind }) => kind)).toEqual(["delivery_stopped", "delivery_resumed"]);
 });
 
+it.each([
+  [0, "losing"],
+  [120_000, "unproven"],
+])("with a batch wait of %d ms, a host that has queued for a minute is %s", async (flushMs, verdict) => {
+  const fleet = `batched-${flushMs}`;
+  const host = await addHost(fleet);
+  const n = await insertSucceeded(pool, fleet, [host], minutesAgo(2), POLICY);
+  await pool.query(
+    "insert into queue_exemptions (fleet, n, redirected, persistent, flush_ms) values ($1, $2, '{}', '{}', $3)",
+    [fleet, n, flushMs],
+  );
+  const exporters = GOOD.exporters.map((it) => ({ ...it, sent: 0, queueSize: 60, queueCapacity: 1_000 }));
+  await feedMinutes(pool, minutesAgo(1), 2, { [host]: { ...GOOD, exporters } });
+  expect(await get(`/rollouts/${fleet}/${n}`)).toMatchObject({ delivery: { verdict } });
+});
+
 it("myrctl reports stopped delivery with the rollback command, and warns of it at an approval", async (test) => {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-delivery-"));
   test.onTestFinished(() => rm(folder, { recursive: true, force: true }));

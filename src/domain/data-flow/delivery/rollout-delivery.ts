@@ -28,11 +28,13 @@ export type UpdatedHosts = {
   /** True if an exporter has had data and sent none, and no later report shows that the host has recovered. */
   isStalled: boolean;
   isStalledAgain: boolean;
+  /** Its only data so far is queued, and may be in flight or wait for its batch. */
+  isUnderway?: boolean;
   /** The host had traffic until its update, and has been quiet for longer than is usual. */
   hadTrafficBefore: boolean;
   /** From `classifySilence`. */
   silence: string | null;
-  /** The gate's result, if it is in doubt about the host. `lost`: its accounts show a loss. */
+  /** The gate's result, if it is in doubt about the host. `lost`: its findings show a loss. */
   doubt: "lost" | "other" | null;
 };
 
@@ -50,7 +52,7 @@ function stateOf(it: UpdatedHosts): State {
   if (it.doubt === "lost") return "losing";
   if (it.silence !== null) return it.silence === "stopped" ? "notReceiving" : "idle";
   if (it.hasSent) return it.doubt === null ? "delivering" : "unconfirmed";
-  if (it.hasReceived) return "notSending";
+  if (it.hasReceived) return it.isUnderway === true ? "unknown" : "notSending";
   return it.hadTrafficBefore ? "notReceiving" : "idle";
 }
 
@@ -62,7 +64,7 @@ const WORDS: Readonly<Record<State, string>> = {
   notReceiving: "no longer receiving data",
   delivering: "delivering",
   idle: "without traffic",
-  unknown: "without a recent flow report",
+  unknown: "without a conclusive flow report",
 };
 
 /** Undefined if no host has been updated. */

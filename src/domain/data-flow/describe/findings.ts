@@ -33,7 +33,7 @@ function partsOf(finding: Finding, to: string) {
       rateBefore === undefined || details.unit === "bytes"
         ? ""
         : `; its rate went from ${rateText(rateBefore)} to ${rate(measured)}`,
-    made: `${id} made ${plural(measured, "record")} from ${plural(offered, "new line")}`,
+    made: `${id} made ${plural(measured, "record")} from the first ${plural(offered, "new line")}`,
     paths: files.count > 1 ? `${files.path} and ${plural(files.count - 1, "other file")}` : files.path,
     compared: forecast && `forecast ${changeText(forecast.expected)}, ${forecast.on} ${changeText(forecast.measured)}`,
   };
@@ -111,8 +111,15 @@ export function describeVerdict(first: GateFinding, all: readonly GateFinding[])
   const same = signalsOf(first, all).filter((it) => it !== first.site.signal);
   // An exporter or a rate shows only the effect of what the collector discards.
   const cause = all.find((it) => it !== first && ["requests_rejected", "traces_evicted"].includes(it.rule));
+  const held = all.find(
+    (it) => first.action === "outage" && it.action === "hold" && it.sinceMs < first.sinceMs && it.rule !== first.rule,
+  );
   const more = [same.length > 0 && `the same for ${listText(same)}`, cause && describeFinding(cause)];
-  return [describeFinding(first), ...more].filter(Boolean).join("; ") + reasonOf(first);
+  return (
+    [describeFinding(first), ...more].filter(Boolean).join("; ") +
+    reasonOf(first) +
+    (held ? `; before that, ${describeFinding(held)}` : "")
+  );
 }
 
 function reasonOf({ action, caveat, others, rule }: GateFinding): string {
@@ -143,3 +150,6 @@ export function describeHarm(first: GateFinding, all: readonly GateFinding[]): s
 /** Empty if nothing is unknown. */
 export const describeUnknown = ([first, ...more]: readonly Finding[]): string =>
   first === undefined ? "" : `unknown: ${describeFinding(first)}${more.length > 0 ? `, and ${more.length} more` : ""}`;
+
+export const describeOpen = ({ site }: Finding): string =>
+  `too few counts of ${site.signal ?? "data"} at ${site.id ?? "the collector"} since the change`;

@@ -15,7 +15,7 @@ import {
 } from "../rules/tests.ts";
 import { attribute, isOverdue } from "./attribute.ts";
 import { poll, type ComparisonSamples } from "./comparison-hosts.ts";
-import { ACTIONS, type GateFinding } from "./flow-check.ts";
+import { ACTIONS, isInOutage, type GateFinding } from "./flow-check.ts";
 import { allowanceAt, isAccepted } from "./flow-policy.ts";
 
 export const keyOf = ({ rule, test, site }: { rule: string; test: string; site: Site }): string =>
@@ -77,7 +77,7 @@ function findingOf(
 ): GateFinding | undefined {
   const [{ rule, test, site, result, evidence }, { is, measure, total, details }] = [probe, outcome];
   // A long window would still show an outage when that is over.
-  if (probe.over === "long" && host.check.state === "backend") return undefined;
+  if (probe.over === "long" && isInOutage(host.check)) return undefined;
   // A period with an extra scrape looks normal, so a scraper is read again in shorter reports.
   if (is === "broken" && measure.range === undefined) return undefined;
   // What arrives at an exporter proves its whole path, so that is the only proof to keep.

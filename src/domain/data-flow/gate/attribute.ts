@@ -4,7 +4,7 @@ import type { HostScene } from "../rules/scene.ts";
 import { isError } from "../rules/table.ts";
 import type { Outcome, Probe } from "../rules/tests.ts";
 import { isShared } from "./comparison-hosts.ts";
-import type { GateFinding } from "./flow-check.ts";
+import { isInOutage, type GateFinding } from "./flow-check.ts";
 import { verdictWaitMs, volumeWindowMs } from "./timing.ts";
 
 export type Trouble = { probe: Probe; outcome: Outcome; earlier: GateFinding | undefined; poll: () => Poll };
@@ -38,7 +38,7 @@ export function attribute(trouble: Trouble, host: HostScene): Attribution | unde
 
 function awaitOthers({ outcome: { total }, earlier }: Trouble, others: Poll, host: HostScene): Attribution | undefined {
   const { askedMs = host.nowMs } = earlier ?? {};
-  if (host.check.state === "backend") {
+  if (isInOutage(host.check)) {
     const outage = { action: "outage", others: earlier?.others } as const;
     // Exporters retry with a delay, so after an outage the host gets a whole new window.
     return others.unaffected === 0 ? outage : total.endMs - total.ms < askedMs ? { ...outage, askedMs } : undefined;

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { ExporterFlow, FlowSample, FlowSummary } from "../summary.ts";
+import { isTrouble } from "../finding.ts";
 import { topologyOf } from "../topology.ts";
 import { dataFlow } from "../../gitops/kinds/data-flow.ts";
 import { baselineOf, NO_BASELINE, type Baseline, type HostState } from "./baseline.ts";
@@ -99,6 +100,7 @@ type Case = {
   change?: FlowChange;
   untested?: string[];
   heldMs?: number;
+  isWaived?: boolean;
   /** When a user accepts the allowances of the check. */
   resumeS?: number;
 };
@@ -123,7 +125,7 @@ function run({
     change,
     offeredMs: 0,
     changedMs: 0,
-    isWaived: false,
+    isWaived: more.isWaived ?? false,
     policy: { ...frozen, allowances: [...frozen.allowances, ...declaredAllowances(frozen, "", [])] },
   };
   let check = startCheck(baseline, undefined);
@@ -258,6 +260,20 @@ test.each<[string, Case, FlowState, number?]>([
     "uneven traffic at an edited receiver triples",
     { before: (s) => at(s % 120 === 0 ? 50 : 110)(s), after: at(240), change: MOVED },
     "unconfirmed",
+  ],
+  ["5% of the exports fail", { after: to({ otlp: [76, 4, 0] }), comparison: WELL, untilS: 100 }, "unconfirmed"],
+  ["5% fail, and the wave has no bake", { after: to({ otlp: [76, 4, 0] }), untilS: 60 }, "checking"],
+  ["5% fail on all hosts", { after: to({ otlp: [76, 4, 0] }), comparison: to({ otlp: [76, 4, 0] }) }, "passed"],
+  ["5% fail as before", { before: to({ otlp: [76, 4, 0] }), after: to({ otlp: [76, 4, 0] }) }, "passed"],
+  [
+    "exports fail briefly every four minutes",
+    { after: (s) => (s % 240 > 225 ? rejected : WELL)(s), untilS: 900 },
+    "unconfirmed",
+  ],
+  [
+    "a late failure of five minutes ends",
+    { after: (s) => (s > 1000 && s < 1300 ? rejected : WELL)(s), untilS: 1700 },
+    "passed",
   ],
   ["a filter drops all", { after: keeps(0), comparison: WELL }, "regressed", 30],
   ["a filter drops a fifth", { after: keeps(64) }, "regressed", 30],
@@ -658,7 +674,7 @@ test("a host that sends nothing, as accepted, has tested its streams", () => {
 });
 
 test("one 401 is one finding, with its place, its amounts and its start", () => {
-  expect(run({ after: (s) => (s > 100 ? rejected : WELL)(s) }).findings).toMatchObject([
+  expect(run({ after: (s) => (s > 100 ? rejected : WELL)(s) }).findings?.filter(isTrouble)).toMatchObject([
     {
       site: { kind: "exporter", signal: "logs", id: "otlp" },
       rule: "export_fails",
@@ -669,6 +685,36 @@ test("one 401 is one finding, with its place, its amounts and its start", () => 
       sinceMs: 105_000,
     },
   ]);
+});
+
+test("a pause of all senders does not replace the reason of a hold", () => {
+  const pausing =
+    (script: Script): Script =>
+    (s) =>
+      (s > 200 ? at(0) : script)(s);
+  const { state, cause, findings } = run({ after: pausing(keeps(76)), comparison: pausing(WELL), change: FILTERED });
+  expect([state, cause, findings?.[0]?.rule, findings?.[1]?.action]).toEqual([
+    "unconfirmed",
+    "lost",
+    "processor_drops",
+    "outage",
+  ]);
+});
+
+test("an outage does not end the hold for failures that began before it", () => {
+  const withOutage =
+    (script: Script): Script =>
+    (s) =>
+      (s > 300 && s < 400 ? rejected : script)(s);
+  const given = { after: withOutage(to({ otlp: [76, 4, 0] })), comparison: withOutage(WELL) };
+  expect([380, 470, 500].map((untilS) => run({ ...given, untilS }).cause)).toEqual(["lost", "lost", "lost"]);
+});
+
+test("an overridden hold still records its loss", () => {
+  expect(run({ after: to({ otlp: [76, 4, 0] }), isWaived: true })).toMatchObject({
+    state: "no_evidence",
+    isLosing: true,
+  });
 });
 
 test("an outage does not end because the senders give up", () => {

@@ -3,7 +3,7 @@
  * the new reports into the ledger, applies the rules to it, and turns their findings into a verdict.
  */
 import { isTrouble } from "../finding.ts";
-import { addSamples, inOrder, Ledger, periodsOf } from "../ledger.ts";
+import { addSamples, inOrder, Ledger, periodsOf, totalsOf } from "../ledger.ts";
 import { countForecasts } from "../rules/forecast.ts";
 import { sceneOf, type HostScene } from "../rules/scene.ts";
 import { RULES } from "../rules/table.ts";
@@ -15,7 +15,7 @@ import type { ComparisonSamples } from "./comparison-hosts.ts";
 import { decide } from "./decide.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import type { FlowChange } from "./flow-change.ts";
-import { hasResult, isSettled, isUndecided, type FlowCheck, type GateFinding } from "./flow-check.ts";
+import { hasResult, isInOutage, isSettled, isUndecided, type FlowCheck, type GateFinding } from "./flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
 import { isSameStream } from "./forecasts.ts";
 import { findingsOf } from "./released-checks.ts";
@@ -93,16 +93,24 @@ function ledgerOf(
   return new Ledger(own.samples, addSamples(accounts?.sum, own.arrived), accounts?.sum.windowMs);
 }
 
+/** An outage or a firm failure ends by its own test, so no sum counts it again. It excuses no failures from before it. */
+function excusedSum({ findings = [], accounts }: FlowCheck): FlowSample | undefined {
+  const failures = findings.filter((it) => it.action === "outage" || (it.rule === "export_fails" && it.recovery));
+  const [first] = failures.toSorted((a, b) => a.sinceMs - b.sinceMs);
+  return first === undefined || first.test === "sum" ? accounts?.excused : accounts?.sum;
+}
+
 function hostSceneOf(facts: HostFacts, started: FlowCheck, ledger: Ledger): HostScene {
   const { baseline, change, offeredMs, changedMs, nowMs } = facts;
   const isOld = offeredMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
   const age = isOld ? "old" : started.isLate === true ? "dated" : "current";
-  const scene = sceneOf({ ...facts, ledger, age, isComparison: false });
+  const excused = excusedSum(started);
+  const scene = sceneOf({ ...facts, ledger, age, excused: excused && totalsOf([excused]), isComparison: false });
   const working = deliveredStreams(change, ledger.samples, emptiedStreams(scene));
   const check = {
     ...started,
     findings: findingsOf(started),
-    accounts: ledger.sum && { sum: ledger.sum, faults: [] },
+    accounts: ledger.sum && { sum: ledger.sum, faults: [], excused },
     delivered: [...new Set([...(started.delivered ?? []), ...working])],
   };
   // Without a known configuration, any stream may be touched.
@@ -131,7 +139,7 @@ function scheduleNext(check: FlowCheck, { ledger, policy, nowMs }: HostScene): P
   // Short reports leave little room for items that are only late, and show a recovery sooner.
   const isUnclear = ({ action, recovery: it }: GateFinding): boolean =>
     action === "recheck" || (!!it?.windowMs && it.afterMs < ledger.recent.endMs && nowMs - it.afterMs < LATE_MS);
-  const isOpen = state === "backend" || waitsFromMs !== null || check.findings?.some(isUnclear) === true;
+  const isOpen = isInOutage(check) || waitsFromMs !== null || check.findings?.some(isUnclear) === true;
   // A silent host is checked as rarely as an idle one, so that a wave of silent hosts adds no load.
   const isWatched =
     state === "checking" || (isOpen && (last !== undefined || nowMs - (waitsFromMs ?? 0) < restEveryMs));

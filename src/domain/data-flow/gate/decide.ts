@@ -1,6 +1,6 @@
 /** Turns a host's findings into the state of its check. */
 import { listText } from "../../plural.ts";
-import { describeFinding, describeHarm, describeUnknown, describeVerdict } from "../describe/findings.ts";
+import { describeFinding, describeHarm, describeOpen, describeUnknown, describeVerdict } from "../describe/findings.ts";
 import { isTrouble } from "../finding.ts";
 import { covers } from "../ledger.ts";
 import { hasDelivered } from "../rules/output.ts";
@@ -8,7 +8,7 @@ import type { HostScene } from "../rules/scene.ts";
 import { streamOf } from "../streams.ts";
 import { keyOf } from "./apply-rules.ts";
 import { hadTraffic, MIN_ITEMS, type SignalBaseline } from "./baseline.ts";
-import { isSettled, isUndecided, NO_TRAFFIC, settle } from "./flow-check.ts";
+import { isSettled, isStop, isUndecided, NO_TRAFFIC, settle } from "./flow-check.ts";
 import type { Action, DoubtCause, FlowCheck, FlowState, GateFinding } from "./flow-check.ts";
 import { largest, type Allowance } from "./flow-policy.ts";
 import { keptShare } from "./routes.ts";
@@ -25,7 +25,11 @@ export function decide(at: Case): FlowCheck {
   const isWaiting = suspects.length + compared.length > 0 && next.state !== "regressed";
   return {
     ...next,
-    findings: [...at.findings],
+    findings:
+      next.state === "unconfirmed"
+        ? at.findings.toSorted((a, b) => Number(b.action === "hold") - Number(a.action === "hold"))
+        : [...at.findings],
+    isLosing: at.findings.some((it) => isStop(it) && (isCountedLoss(it) || it.rule === "export_fails")),
     waitsFromMs: isWaiting ? (check.waitsFromMs ?? nowMs) : next.waitsFromMs,
     suspectMs: suspects.some(isTrouble) ? (check.suspectMs ?? nowMs) : undefined,
     sustainedMs: compared[0]?.askedMs ?? null,
@@ -37,7 +41,11 @@ function stateOf(at: Case): FlowCheck {
   const [outages, reverts, holds] = [all(at, "outage"), all(at, "revert"), all(at, "hold")];
   const isPast = outages.every((it) => it.recovery?.afterMs !== at.ledger.recent.endMs);
   const isOutweighed = isPast && (reverts.length > 0 || holds.some((it) => it.rule === "no_metrics"));
-  if (outages.length > 0 && !isOutweighed) return stop(at, "backend", outages);
+  // An outage must not hide a loss that the change had caused before.
+  const startMs = Math.min(...outages.map((it) => it.sinceMs)) - at.policy.windowMs;
+  const own = holds.filter((it) => isCountedLoss(it) && it.sinceMs < startMs);
+  if (outages.length > 0 && !isOutweighed)
+    return own.length > 0 ? stop(at, "unconfirmed", own) : stop(at, "backend", outages);
   const [[compared], isHeld] = [all(at, "compare"), at.check.state === "unconfirmed" && holds.length > 0];
   if (compared !== undefined) return isHeld ? stop(at, "unconfirmed", holds) : suspect(at, compared);
   if (reverts.length > 0) return stop(at, "regressed", reverts);
@@ -61,7 +69,8 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   const isSame =
     check.state === state && check.findings?.slice(0, 1).some((it) => keyOf(it) === keyOf(first)) !== false;
   const says = isSame ? check.says : describeVerdict(named, findings);
-  if (at.isWaived && state !== "regressed") return settle(check, "no_evidence", says);
+  if (at.isWaived && state !== "regressed")
+    return settle(check, "no_evidence", `${says}; a user has overridden the hold`);
   const error = named.details?.error === undefined ? undefined : `${named.site.id}: ${named.details.error}`;
   const next = { ...settle(check, state, says), error, stream: streamOf(first.site) };
   if (state === "backend") return { ...next, allowances: [] };
@@ -102,7 +111,7 @@ function stateWithoutStop(at: Case): FlowCheck {
     ? awaitProof(at)
     : settle(check, "no_evidence", baseline.ms === 0 ? "no metrics before the change" : NO_TRAFFIC);
   const [open] = check.state === "checking" && isSettled(next.state) ? all(at, "recheck") : [];
-  return (open && keepWaiting(at, describeFinding(open), at.policy.maxWaitMs)) ?? next;
+  return (open && keepWaiting(at, describeOpen(open), at.policy.maxWaitMs)) ?? next;
 }
 
 /** The rollout must not end while a host that gave no evidence gets its first traffic and delivers none. */

@@ -78,6 +78,8 @@ export type FlowCheck = {
   findings?: GateFinding[];
   state: FlowState;
   says: string;
+  /** The counts show a loss, whether or not a user has overridden its hold. */
+  isLosing?: boolean;
   /** Set for the doubts that the gate must tell apart. */
   cause?: DoubtCause | undefined;
   /** The key of the stream that is silent or `undelivered`, or that a regression has lost. It may lack the component's ID. */
@@ -107,7 +109,7 @@ export type FlowCheck = {
   /** The host has run the change for a while without symptoms, so volumes are no longer compared. */
   isLate?: boolean;
   /** The ledger's sum. Absent until the host has reported since the change. */
-  accounts?: { sum: FlowSample; faults: Fault[] } | undefined;
+  accounts?: { sum: FlowSample; faults: Fault[]; excused?: FlowSample | undefined } | undefined;
   /** The sum of the window in which a rule has found the check's result. The accounts cover the whole time. */
   verdictWindow?: FlowSample | undefined;
   /** The host's latest measurements for the rollout's forecasts. */
@@ -118,6 +120,9 @@ export type FlowCheck = {
 
 export const hasResult = ({ state }: FlowCheck): boolean =>
   state === "regressed" || state === "unconfirmed" || state === "backend";
+
+export const isInOutage = ({ state, findings = [] }: FlowCheck): boolean =>
+  state === "backend" || findings.some(({ action }) => action === "outage");
 
 export const BLIND_CHANGE = "a changed exporter cannot be checked";
 export const NO_TRAFFIC = "no traffic before the change";

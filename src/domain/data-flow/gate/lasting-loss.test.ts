@@ -126,6 +126,7 @@ describe.each<[string, Loss]>([
   ["a receiver's loss varies around the tolerance", { received: 0.13, noise: 0.45 }],
   ["a filter drops a little", { filtered: 0.03 }],
   ["a few items vanish", { vanished: 0.08 }],
+  ["a few exports fail", { failed: 0.04, noise: 1 }],
   ["exports fail", { failed: 0.3, noise: 0.5 }],
 ])("if %s", (_, loss) => {
   test("the host is stopped, and stays so", () => always((link) => expectLasting(run(loss, link))));
@@ -138,6 +139,14 @@ test.each([15, 30, 45, 60, undefined])("a harmless edit is never stopped, with s
     const checks = run({ received: 1e-9, ...(scrapeS && { scrapeS }) }, link);
     expect([checks.find(hasResult)?.says, checks.at(-1)?.state]).toEqual([undefined, "passed"]);
   }),
+);
+
+test.each([1_000, 7_000, 29_000])(
+  "a host that first scrapes after %d ms does not pass before its loss is found",
+  (phaseMs) => {
+    const checks = run(LOST_JOB, { seed: 1, jitterMs: 16, phaseMs, repeated: 0, late: 0 });
+    expect([...new Set(checks.map(({ state }) => state))]).toEqual(["checking", "unconfirmed"]);
+  },
 );
 
 test("a hold lifts once the lost job has been scraped again for a whole window", () =>

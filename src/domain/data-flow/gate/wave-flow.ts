@@ -186,7 +186,7 @@ const VERDICTS: Record<FlowState, string> = {
   passed: "the data flow check passed",
   suspect: "data flow is being checked again",
   backend: "data flow has dropped",
-  no_evidence: "no evidence of data flow",
+  no_evidence: "data flow is not proved",
   regressed: "data flow has regressed",
   unfinished: "the data flow check did not finish",
   unconfirmed: "data flow is not confirmed",

@@ -1,6 +1,6 @@
 /** What an exporter should have sent, and the two ways in which it can fail to: it gives items up, or it queues them. */
-import { enoughItems, hadTraffic } from "../gate/baseline.ts";
-import { allowanceFor, type FlowPolicy } from "../gate/flow-policy.ts";
+import { enoughItems, hadTraffic, MIN_ITEMS } from "../gate/baseline.ts";
+import { allowanceFor, mostDiscarded, type FlowPolicy } from "../gate/flow-policy.ts";
 import { acceptedOn, allowedDrop, exportedOn, forecastOf, namesOf, siteOfRoute, type Route } from "../gate/routes.ts";
 import { slowestMs } from "../gate/timing.ts";
 import { ratio, totalsOf, until, type Totals } from "../ledger.ts";
@@ -95,6 +95,26 @@ export const failures = ({ routes, policy }: Scene, windows = 1): Gauge[] =>
       return explainError(route, seen, policy, windows > 1 || expected - measured <= policy.maxDeliveryDrop * offered);
     },
   }));
+
+/** Failures that are too few for any window are still a loss if they recur. */
+export const recurringFailures = ({ routes, policy, ledger, excused, isComparison }: Scene): Gauge[] =>
+  routes.flatMap((route): Gauge | [] => {
+    const all = exportedOn(route, ledger.total);
+    if (all.failed === 0 || !route.isTouched || route.before?.wasFailing === true) return [];
+    const [past, usual] = [exportedOn(route, excused ?? totalsOf([])), route.before?.failedShare ?? 0];
+    const [sent, failed] = [all.sent - past.sent, all.failed - past.failed];
+    const latest = (windows: number) =>
+      exportedOn(route, ledger.after(ledger.recent.endMs - windows * policy.windowMs).recent);
+    // A single blip is waited out. A comparison host only has to have had it too.
+    const isRecurring = isComparison || (latest(1).failed > 0 && failed > latest(3).failed);
+    const rest = isRecurring ? {} : latest(3).failed > 0 ? { underway: Infinity } : { items: 0 };
+    return {
+      site: siteOfRoute(route),
+      least: MIN_ITEMS,
+      measure: () => ({ ...byShare(sent + failed, failed, usual, mostDiscarded(policy, usual)), ...rest }),
+      explain: () => ({ details: { error: latest(3).error } }),
+    };
+  });
 
 /** A host without a baseline gives no evidence, so its first failure or stall counts. Only a delivery ends that. */
 export const firstFailures = ({ routes, baseline, change, policy, ledger, isComparison }: Scene): Gauge[] =>

@@ -4,7 +4,7 @@ import { FEWEST_ITEMS, MIN_ITEMS } from "../gate/baseline.ts";
 import { FIRM_BASELINE_MS } from "../gate/choose-baseline.ts";
 import { allowanceAt, allowanceFor, maxStepOf } from "../gate/flow-policy.ts";
 import { LONGEST_WAIT_MS, MAX_COMPARISON_HOSTS, rateWindowMs, STEP_WINDOW_MS } from "../gate/timing.ts";
-import { acceptedBy, covers, fileRecords, sumOf, type Totals } from "../ledger.ts";
+import { acceptedBy, covers, fileRecords, PERIODS, sumOf, type Totals } from "../ledger.ts";
 import { collectorStartMs } from "../summary.ts";
 import { DEVIATIONS, expectedIn, usualShift } from "./rate-history.ts";
 import type { Gauge, Measure, Notes, Observed } from "./rule.ts";
@@ -51,7 +51,14 @@ function floorOf(source: Source, scene: Scene): Gauge | [] {
     // Real traffic can fall to a quarter for minutes, so only silence and a scrape's size are proof.
     return { allowances, caveat: isClear && (isSilent || everyMs > 0) ? undefined : "uncertain" };
   };
-  return { site, windowMs, measure, explain, reconsider: (...all) => blameSenders(source, ...all) };
+  return {
+    site,
+    windowMs,
+    afterMs: isRemoved ? 0 : everyMs,
+    measure,
+    explain,
+    reconsider: (...all) => blameSenders(source, ...all),
+  };
 }
 
 /** The files got fewer lines, and the receivers read them all, so a lower rate is no loss. */
@@ -107,7 +114,9 @@ export const steps = (scene: Scene, sign: Sign): Gauge[] =>
         ...scrapeRange(measured, totals, everyMs),
       };
     };
-    return { site: siteOfSource(source), windowMs, measure, evidence: everyMs > 0 ? "count" : "rate" };
+    // A scraper begins with a scrape, so its first reports have more than their share.
+    const times = { windowMs, afterMs: everyMs, proofMs: PERIODS * everyMs };
+    return { site: siteOfSource(source), ...times, measure, evidence: everyMs > 0 ? "count" : "rate" };
   });
 
 /** Each further test would add false alarms. The last one fits into the starter policy's bake. */

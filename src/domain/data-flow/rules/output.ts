@@ -139,10 +139,11 @@ export const smallLosses = (scene: Scene): Gauge[] =>
     const [shares, { policy, ledger }] = [leastShare(route, scene), scene];
     if (shares === undefined) return [];
     const [offered, { sent, failed }] = [acceptedOn(route, ledger.total), exportedOn(route, ledger.total)];
-    const [expected, limit] = [shares.usual * offered, shares.least * offered];
-    const plain = { offered, expected, intended: expected * (1 - allowedDrop(route, policy)), measured: sent, limit };
-    const measure = (): Measure | undefined =>
-      sent >= limit ? plain : failed > 0 ? undefined : { ...plain, ...marginsOf(route, limit, shares.least, scene) };
+    // Failed items have their own rule.
+    const [expected, limit, measured] = [shares.usual * offered, shares.least * offered, sent + failed];
+    const plain = { offered, expected, intended: expected * (1 - allowedDrop(route, policy)), measured, limit };
+    const measure = (): Measure =>
+      measured >= limit ? plain : { ...plain, ...marginsOf(route, limit, shares.least, scene) };
     return { site: siteOfRoute(route), afterMs: volumeWindowMs(policy), evidence: shares.evidence, measure };
   });
 
@@ -159,7 +160,7 @@ function marginsOf(route: Route, limit: number, share: number, { ledger }: Scene
     if (isBehind || isStalled(queue) || hasGrown(queue, route.before?.fill, 0)) return Infinity;
     const fromMs = it.atMs - lagMs - (isEmpty(queue) ? 0 : FLOW_TIMING.inFlightMs);
     const [arrived, left] = [ledger.after(fromMs).recent, ledger.after(it.atMs).recent];
-    return share * acceptedOn(route, arrived) - exportedOn(route, left).sent;
+    return share * acceptedOn(route, arrived) - exportedOn(route, left).sent - exportedOn(route, left).failed;
   });
   const [most, usual] = [Math.min(...late), Math.min(...late, (limit * lagMs) / ledger.total.ms)];
   return { chance: Math.max(MIN_ITEMS, 3 * Math.sqrt(limit * Math.max(0, 1 - share))) + usual, underway: most - usual };

@@ -54,6 +54,8 @@ export type Gauge = {
   windowMs?: number;
   /** A shorter window or sum gives no result. */
   afterMs?: number;
+  /** Until the host has reported for this long, a result that is not bad stays open. */
+  proofMs?: number;
   /** Samples are ignored for this long after each start of the collector. */
   warmUpMs?: number;
   /** Fewer items give no result. */

@@ -15,6 +15,8 @@ export type Scene = Setting & {
   /** A comparison host's components are tested although the change has not edited them there. */
   isComparison: boolean;
   wave?: number;
+  /** The part of the total up to the end of the latest outage or other firm failure. */
+  excused?: Totals | undefined;
   routes: readonly Route[];
   sources: readonly Source[];
 };

@@ -1,6 +1,6 @@
 /** The rules of the data flow gate, in the order of a pipeline. docs/reference/data-flow-rules.md is generated from them. */
 import type { RuleName } from "../finding.ts";
-import { failures, firstFailures, queues } from "./exporters.ts";
+import { failures, firstFailures, queues, recurringFailures } from "./exporters.ts";
 import { addedFiles, droppedFiles, lostLines, repeatedLines } from "./files.ts";
 import { misses } from "./forecast.ts";
 import { blindExporters, missingMetrics, silences } from "./gaps.ts";
@@ -59,6 +59,8 @@ export const RULES: readonly Test[] = [
   row("export_fails.window", "window", "lost", "count", "revert", failures),
   // The same over six windows, for failures that come and go.
   row("export_fails.long", "long", "lost", "count", "hold", (it) => failures(it, 6)),
+  // Exports fail again and again, and their share has doubled, plus 1%. The failures of the two tests above are left out.
+  row("export_fails.sum", "sum", "lost", "count", "hold", recurringFailures),
   // On a host without earlier traffic, an exporter gets items and delivers none.
   row("export_fails.first", "sum", "lost", "silence", "hold", firstFailures),
   // An exporter queues its items, and sends none or too few, or its queue has grown by `maxQueueGrowth` of its capacity.

@@ -59,7 +59,12 @@ function observe(probe: Probe, { total, periods }: Omit<Window, "isFull">, windo
 const joined = (periods: readonly Totals[]): Totals => totalsOf(periods.flatMap((it) => it.samples));
 
 export function runProbe(probe: Probe, ledger: Ledger): Outcome | undefined {
-  if (!isSum(probe)) return testWindows(probe, ledger);
+  if (!isSum(probe)) {
+    const found = testWindows(probe, ledger);
+    if (found?.is === "bad" || found?.is === "firm" || ledger.total.ms >= (probe.proofMs ?? 0)) return found;
+    const early = observe({ ...probe, afterMs: 0 }, ledger.window(probe.windowMs), probe.windowMs);
+    return early && { ...early, is: "open" };
+  }
   const outcome = observe(probe, { total: ledger.total, periods: [ledger.total] }, 0);
   return outcome?.is === "bad" ? { ...outcome, is: "firm" } : outcome;
 }
