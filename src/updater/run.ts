@@ -166,7 +166,8 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
     if (!seeds) await updater.start();
     const watching = watchHost(updater, mending, settings, { host, state, backoff, signal, ...container });
     const errors = wireExporterErrors(settings, diagnostics, host);
-    const measuring = Promise.all([flow.run(() => updater.activity !== undefined, signal, errors), diagnostics.run()]);
+    const [isUpdating, consent] = [() => updater.activity !== undefined, () => diagnostics.redaction()];
+    const measuring = Promise.all([flow.run(isUpdating, signal, errors, consent), diagnostics.run()]);
     await seeded;
     await notifier.ready();
     ready();

@@ -21,6 +21,8 @@ import type { Perform } from "./disk/effect.ts";
 import { fileTail, journalTail, type JournalOptions, type LogTail } from "./data-flow/log-tail.ts";
 import { createRejectionSource } from "./data-flow/rejection-source.ts";
 import { createMetricsSource, readExporters, type MetricsSourceDeps } from "./data-flow/metrics-source.ts";
+import { COMPLAINT_PATTERN } from "../domain/data-flow/complaint-log.ts";
+import { ComplaintSource } from "./data-flow/complaint-source.ts";
 import { FlowReporting } from "./data-flow/report-flow.ts";
 import type { HostPorts } from "./host-ports.ts";
 import { readForeignFile, type Files } from "./disk/files.ts";
@@ -119,7 +121,15 @@ const metricsOf = (
 function flowOf(settings: UpdaterSettings, { clock, log }: HostDeps, metrics: MetricsSourceDeps): FlowReporting {
   const source = createMetricsSource(metrics);
   const tails = collectorTailsOf(settings, { pattern: PARTIAL_SUCCESS });
-  return new FlowReporting({ source, rejections: createRejectionSource({ tails, clock, log }), clock, log });
+  const warnings = collectorTailsOf(settings, { pattern: COMPLAINT_PATTERN, newestFirst: true });
+  const complaints = new ComplaintSource({ tails: warnings, clock, log });
+  return new FlowReporting({
+    source,
+    complaints,
+    rejections: createRejectionSource({ tails, clock, log }),
+    clock,
+    log,
+  });
 }
 
 /**

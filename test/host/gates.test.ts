@@ -1,5 +1,6 @@
-/** The gates with their default settings, on hosts with traffic. */
+/** The gates on hosts with traffic. */
 import { describe, it } from "vitest";
+import type { FleetFlowGraphs } from "../../src/domain/api-schemas/flow-graph.ts";
 import { mentioning } from "../support/mentioning.ts";
 import { connectedHost, enrolledHost, settled } from "./support/enrolled-host.ts";
 import { collectorConfig, openFleet, type Rollout } from "./support/fleet.ts";
@@ -66,6 +67,53 @@ describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () =
       hosts: { unconfirmed: 1 },
       delivery: { verdict: "losing" },
     });
+  });
+
+  it("holds a second scrape target that is down, and a new file that the collector may not read", async (test) => {
+    const job = (name: string, port: number, more = {}) => ({
+      job_name: name,
+      scrape_interval: "2s",
+      static_configs: [{ targets: [`127.0.0.1:${port}`] }],
+      ...more,
+    });
+    // Without their series, no count shows whether the targets are up.
+    const quiet = { metric_relabel_configs: [{ action: "drop", source_labels: ["__name__"] }] };
+    const configOf = (port: number, ...files: string[]) => {
+      const prometheus = { config: { scrape_configs: [job("retired", 9), job("mail", port, quiet)] } };
+      const pipelines = {
+        logs: { receivers: ["file_log"], exporters: ["otlp_http"] },
+        metrics: { receivers: ["prometheus"], exporters: ["otlp_http"] },
+      };
+      const include = files.map((it) => `/var/log/app/${it}.log`);
+      return collectorConfig({}, { receivers: { prometheus, file_log: { include } }, service: { pipelines } });
+    };
+    const { host, fleet } = await enrolledHost(test, "complaints", {
+      version: WITH_FILES,
+      config: configOf(8888, "main"),
+      policy: { dataFlow: { window: "6s" }, waves: [{ name: "all", upTo: "100%", bake: "20s" }] },
+      updaterSettings: { "diagnostics.logs": true },
+      prepare: writeLogs,
+    });
+    await host.run("chown root:adm /var/log/app/root.log; chmod 640 /var/log/app/root.log");
+    await hasReported(host, 20_000);
+    const heldAt = async (id: string, error: string, config: object): Promise<Rollout> => {
+      const { rollout, target } = await fleet.rollOut({ config });
+      // The exporter has a finding of its own whenever the test's backend is slow.
+      const troubles = target?.dataFlow?.findings?.filter(
+        ({ site, result }) => site.kind !== "exporter" && result !== "proved" && result !== "unknown",
+      );
+      test.expect(troubles).toMatchObject([{ rule: "component_complains", site: { id } }]);
+      test
+        .expect(rollout)
+        .toMatchObject({ state: "paused", reason: mentioning(id), delivery: { verdict: "unproven" } });
+      test.expect(rollout.reason).not.toContain(error);
+      const { answer } = await api<FleetFlowGraphs>("/fleets/complaints/flow-graph");
+      test.expect(answer).toMatchObject({ verdict: "degraded", error: mentioning(error), rollout: rollout.n });
+      return rollout;
+    };
+    const held = await heldAt("prometheus", "mail", configOf(8887, "main"));
+    test.expect((await fleet.control(held, "resume")).rollout.state).toBe("succeeded");
+    await heldAt("file_log", "root.log", configOf(8887, "main", "root"));
   });
 
   it("tolerates a canary reboot while waiting for approval, and reverts the canary when the backend refuses its data [C22]", async (test) => {

@@ -124,7 +124,9 @@ function runnableBy(binary: string): Source[] {
   if (!listed.ok) throw new Error(listed.message);
   const components = new Map(Object.entries(listed.list));
   const needs = ({ text }: Source): string[] => needsOf(parse(text, { merge: true, logLevel: "error" })).components;
-  return sources.filter((source) => lackingComponents(needs(source), components).length === 0);
+  // These would scrape their authors' targets, or write to their folders.
+  const isContained = (source: Source): boolean => !needs(source).some((it) => /prometheus|file_?storage/.test(it));
+  return sources.filter((source) => isContained(source) && lackingComponents(needs(source), components).length === 0);
 }
 
 it.skipIf(!isExpected || skipPeers() !== undefined || !canCutNetwork())(

@@ -8,13 +8,13 @@ import { gunzipSync } from "node:zlib";
 import type { Reading } from "../../src/domain/data-flow/meter.ts";
 import type { UnavailableReason } from "../../src/domain/data-flow/summary.ts";
 
-/** `held-out` was recorded after the gate was tuned. */
-export type RecordingSet = "tuning" | "held-out";
+/** `held-out` was recorded after the gate was tuned. `pipelines` has scrapes, syslog, statsd and remote write. */
+export type RecordingSet = "tuning" | "held-out" | "pipelines";
 
 export type HostRecording = {
   /** The collector's own metrics, every 5 seconds. */
   readings: { atMs: number; reading: Reading | { unavailable: UnavailableReason } }[];
-  /** The collector's JSON log lines about partial successes, verbatim. */
+  /** The collector's JSON log lines with warnings and errors. Older recordings have only partial successes. */
   logLines: { atMs: number; line: string }[];
 };
 

@@ -1,6 +1,8 @@
 /** Runs a recording through the updater's reporter and the gate, as the canary of a rollout with the starter policy. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
+import { ComplaintCounter } from "../../src/domain/data-flow/complaint-counter.ts";
+import { complaintIn, type LoggedComplaint } from "../../src/domain/data-flow/complaint-log.ts";
 import { rejectionIn } from "../../src/domain/data-flow/rejection-log.ts";
 import { FlowReporter } from "../../src/domain/data-flow/reporter.ts";
 import { RULES } from "../../src/domain/data-flow/rules/table.ts";
@@ -54,10 +56,16 @@ class ReplayedHost {
   readonly #readings: Iterator<HostRecording["readings"][number], undefined>;
   #next: HostRecording["readings"][number] | undefined;
   #log: HostRecording["logLines"];
+  readonly #complaints = new ComplaintCounter();
+  readonly #logged: LoggedComplaint[];
   #watchedUntilMs = -Infinity;
 
   constructor({ readings, logLines }: HostRecording, phase: number) {
     this.#log = logLines;
+    this.#logged = logLines.flatMap(({ atMs, line }) => {
+      const found = complaintIn(line);
+      return found === undefined ? [] : { ...found, atMs };
+    });
     this.#readings = readings.slice(phase).values();
     this.#next = this.#readings.next().value;
   }
@@ -69,6 +77,11 @@ class ReplayedHost {
       const { atMs, reading } = next;
       if (!("unavailable" in reading) && this.reporter.needsLog({ ...reading, fromMs: atMs, toMs: atMs }))
         this.#readLog(atMs);
+      if (!("unavailable" in reading)) {
+        const lines = this.#logged.splice(0, this.#logged.findLastIndex((it) => it.atMs <= atMs) + 1);
+        // A reading has the time of its end.
+        this.#complaints.note({ ...reading, fromMs: atMs - JITTER_MS, toMs: atMs }, { lines, hasGap: false });
+      }
       const report =
         "unavailable" in reading
           ? this.reporter.noteFailure(atMs, reading.unavailable)
@@ -77,7 +90,10 @@ class ReplayedHost {
               { newRun: `at${atMs}`, restarts: 0 },
             );
       if (report !== undefined && !("unavailable" in report))
-        this.samples = [...this.samples.slice(1 - HISTORY_SAMPLES), { ...report, atMs }];
+        this.samples = [
+          ...this.samples.slice(1 - HISTORY_SAMPLES),
+          { ...report, atMs, complaints: this.#complaints.take() },
+        ];
     }
   }
 

@@ -7,7 +7,11 @@ import { readRecordings, type Recording, type RecordingSet } from "./recording.t
 import { nameOf, replay, type Verdict } from "./replay.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/scorecard.md", import.meta.url));
-const RECORDINGS = { tuning: readRecordings("tuning"), "held-out": readRecordings("held-out") };
+const RECORDINGS = {
+  tuning: readRecordings("tuning"),
+  "held-out": readRecordings("held-out"),
+  pipelines: readRecordings("pipelines"),
+};
 
 type Result = Recording & Verdict;
 const replayed: Record<string, Result[]> = {};
@@ -53,6 +57,18 @@ describe.each(["tuning", "held-out"] as const)("the %s set", (set) => {
     expect(score.wronglyReverted).toEqual([]);
     expect(published.missed).toEqual(expect.arrayContaining(score.missed));
     expect(published.wronglyHeld).toEqual(expect.arrayContaining(score.wronglyHeld));
+  });
+});
+
+describe("the pipelines set", () => {
+  test.each(PHASES)("has no wrong verdict at offset %d", (phase) => {
+    const score = scoreOf(resultsOf("pipelines", phase));
+    expect(Math.min(score.harmful, score.harmless)).toBeGreaterThanOrEqual(10);
+    expect(score).toMatchObject({ missed: [], wronglyReverted: [], wronglyHeld: [] });
+  });
+
+  test.each(RECORDINGS.pipelines.filter(({ harm }) => harm === "none"))("passes $name with a new version too", (it) => {
+    expect(replay({ ...it, isUpgrade: true }).outcome).toBe("passed");
   });
 });
 
@@ -114,6 +130,7 @@ test("the published scorecard is current [C9]", async () => {
   );
   const tables = [summary, details(heldOut)];
   await expect(`${details(tuning)}\n`).toMatchFileSnapshot("tuning-verdicts.txt");
+  await expect(`${details(resultsOf("pipelines"))}\n`).toMatchFileSnapshot("pipelines-verdicts.txt");
   const page = readFileSync(PAGE, "utf8").replaceAll(/(?:^\|.*\n)+/gm, () => `${tables.shift()}\n`);
   expect(tables).toEqual([]);
   await expect(page).toMatchFileSnapshot(PAGE);

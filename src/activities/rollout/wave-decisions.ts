@@ -4,7 +4,7 @@ import { plural } from "../../domain/plural.ts";
 import { describeHolds } from "../../domain/rollout/blockers.ts";
 import { decideWave, hasWork, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { describeCanary } from "../../domain/data-flow/gate/forecasts.ts";
-import { summarizeWaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
+import { summarizeWaveFlow, withoutError } from "../../domain/data-flow/gate/wave-flow.ts";
 import {
   causeOfNoEvidence,
   type Hold,
@@ -158,7 +158,9 @@ async function recordVerdict(
     isClean: Object.entries(phases).every(([phase, count]) => phase === "succeeded" || count === 0),
     bakeMs: step === "bake" ? wave.bakeMs : null,
     flow:
-      flow === undefined ? [] : [...summarizeWaveFlow(flow), ...describeCanary(await readForecastResults(tx, row), k)],
+      flow === undefined
+        ? []
+        : [...summarizeWaveFlow(withoutError(flow)), ...describeCanary(await readForecastResults(tx, row), k)],
   };
   await recordDecision(tx, row, { kind: "verdict", ...verdict }, now);
 }

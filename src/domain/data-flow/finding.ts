@@ -1,4 +1,5 @@
 /** What a rule has found at one place in a collector. Everything that decides on data flow, or shows it, reads these. */
+import type { Complaint } from "./complaints.ts";
 import type { Signal } from "./summary.ts";
 
 export const RULE_NAMES = [
@@ -20,14 +21,15 @@ export const RULE_NAMES = [
   "output_grew",
   "forecast_missed",
   "memory_grew",
+  "component_complains",
   "silent",
   "blind_exporter",
   "no_metrics",
 ] as const;
 export type RuleName = (typeof RULE_NAMES)[number];
 
-/** Worst first. */
-export const RESULTS = ["lost", "delayed", "grown", "unknown", "proved"] as const;
+/** Worst first. `failing`: the collector reports trouble, and no count says what it costs. */
+export const RESULTS = ["lost", "delayed", "failing", "grown", "unknown", "proved"] as const;
 export type Result = (typeof RESULTS)[number];
 
 /**
@@ -37,7 +39,7 @@ export type Result = (typeof RESULTS)[number];
 export const EVIDENCE = ["count", "rate", "silence", "configuration", "history"] as const;
 export type Evidence = (typeof EVIDENCE)[number];
 
-export const SITE_KINDS = ["port", "receiver", "processor", "exporter", "collector"] as const;
+export const SITE_KINDS = ["port", "receiver", "processor", "exporter", "connector", "extension", "collector"] as const;
 export type Site = {
   kind: (typeof SITE_KINDS)[number];
   signal: Signal | null;
@@ -62,12 +64,14 @@ export type Details = {
   /** Items per second before the change. */
   rateBefore?: number | undefined;
   queueFill?: number | undefined;
-  /** The exporter's own error. It must not reach notifications. */
+  /** The component's own error. It must not reach notifications. */
   error?: string | undefined;
   /** Items that count as sent, and that the backend may have rejected too. */
   maybeLost?: number;
   /** The processor whose new drops explain a loss at an exporter. */
   processor?: { id: string; share: number } | undefined;
+  /** `isSilent`: the change adds the component, and it has moved no item. */
+  complaint?: { type: Complaint["type"]; counter?: string; isSilent: boolean } | undefined;
   files?: { path: string; count: number } | undefined;
   /** Both are changes: -0.38 is 38% less. */
   forecast?: { expected: number; measured: number; margin: number; on: "canary" | "this host" } | undefined;

@@ -136,6 +136,7 @@ export function addSamples(sum: FlowSample | undefined, samples: readonly FlowSa
   const exporters = all.flatMap((it) => it.exporters).map(({ error: _e, bytes: _b, maybeRejected: _m, ...it }) => it);
   return {
     ...last,
+    complaints: undefined,
     ...(all.some((it) => it.offered !== undefined) && {
       offered: addOffered(all.map((it) => (it === sum ? (it.offered ?? {}) : offeredIn(it)))),
     }),

@@ -1,5 +1,6 @@
 /** Turns readings of a collector's cumulative counters into summaries of the windows between them. */
 import { withBytes, type ByteCounter } from "./bytes.ts";
+import type { Complaint } from "./complaints.ts";
 import { FLOW_TIMING, type FlowSummary, type Signal } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 import { offeredSince } from "./offered.ts";
@@ -10,6 +11,7 @@ export type Reading = Pick<
   "uptimeMs" | "receivers" | "processors" | "exporters" | "memoryBytes" | "offered"
 > & {
   byteCounters?: readonly ByteCounter[];
+  failures?: readonly Complaint[];
 };
 
 /** The reading was taken at some moment between these two times of a monotonic clock. */
@@ -22,7 +24,7 @@ export type Measured = { baseline: Baseline; summary: Omit<FlowSummary, "restart
 
 const CLOCK_SLACK_MS = 250;
 /** The first window of a run begins at its start only if that was recent. Otherwise it would not describe the present. */
-const RECENT_START_MS = FLOW_TIMING.restEveryMs + FLOW_TIMING.fastEveryMs;
+export const RECENT_START_MS = FLOW_TIMING.restEveryMs + FLOW_TIMING.fastEveryMs;
 
 /**
  * Returns no summary if the window's counts are uncertain. A window shorter than `minWindowMs` stays open. `newRun` is

@@ -1,5 +1,6 @@
 /** Reads a collector's own metrics from the Prometheus text format. */
 import type { ByteCounter } from "./bytes.ts";
+import { addComplaints, COMPLAINING_KINDS, MERGED_POINTS, type Complaint } from "./complaints.ts";
 import type { Reading } from "./meter.ts";
 import { SIGNALS, type Signal, type UnavailableReason, isCount } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
@@ -54,6 +55,16 @@ const OFFERED_SERIES = new RegExp(
     String.raw`(?:\{(.{0,8192})\})? (\S{1,32})(?: -?\d{1,20})?$`,
   "gm",
 );
+const [STATSD_LINES, TRANSLATED] = [
+  "receiver_received_statsd_metrics",
+  "exporter_prometheusremotewrite_translated_time_series",
+];
+/** A counter of any component whose name speaks of failures, with the series that follow its type. */
+const FAILURE_COUNTER = new RegExp(
+  String.raw`^# TYPE otelcol_(\w{0,60}_(?:fail|error)\w{0,40}?|${STATSD_LINES}|${TRANSLATED})(?:_total)? counter\n((?:otelcol_.*\n){1,1000})`,
+  "gm",
+);
+const ANY_SERIES = /^\w+(?:\{(.{0,8192})\})? (\S{1,32})/gm;
 const LABEL = /("[^"]*"|\w+)="((?:[^"\\]|\\.)*)",?/gy;
 
 type Counts = { kind: Kind; id: string; signal: Signal } & Partial<Record<Field, number>>;
@@ -79,7 +90,33 @@ export function parseMetrics(text: string): Reading | { unavailable: Unavailable
   const reading = { uptimeMs: Math.round(uptime * 1_000), memoryBytes, ...byKind([...components.values()]) };
   const byteCounters = byteCountersIn(text, new Set(reading.exporters.map(({ id }) => id)));
   const offered = offeredIn(text);
-  return { ...reading, ...(byteCounters.length > 0 && { byteCounters }), ...(offered && { offered }) };
+  const failures = failuresIn(text, components);
+  return {
+    ...reading,
+    ...(byteCounters.length > 0 && { byteCounters }),
+    ...(offered && { offered }),
+    ...(failures.length > 0 && { failures }),
+  };
+}
+
+/** The failure counters that are not already part of a component's counts. */
+function failuresIn(text: string, components: ReadonlyMap<string, Counts>): Complaint[] {
+  const found: Complaint[] = [];
+  for (const [, key = "", series = ""] of text.matchAll(FAILURE_COUNTER)) {
+    if (METRICS.has(key) || found.length > MAX_SERIES) continue;
+    for (const [, labelText = "", written] of series.matchAll(ANY_SERIES)) {
+      const [labels, count] = [labelsOf(labelText), Number(written)];
+      const kind = COMPLAINING_KINDS.find((it) => labels.get(it)) ?? "collector";
+      const id = printable(labels.get(kind) || kind);
+      const isFailure = key !== STATSD_LINES || labels.get("parse_success") === "false";
+      if (isFailure && isCount(count) && count > 0 && !isTap(id)) found.push({ kind, id, type: "counter", key, count });
+    }
+  }
+  return addComplaints(found).map((it) => {
+    if (it.key !== TRANSLATED) return it;
+    const points = components.get(`exporter metrics ${it.id}`)?.sent ?? 0;
+    return { ...it, key: MERGED_POINTS, count: Math.max(0, points - it.count) };
+  });
 }
 
 /** A collector publishes the statuses only at the level `detailed`. They do not name the receiver. */

@@ -2,6 +2,7 @@
  * How much telemetry one collector moved in one window, as its updater reports it. The numbers are counts of items
  * (spans, metric points or log records), so that windows add up exactly; `perSecond` makes rates of them.
  */
+import type { Complaints } from "./complaints.ts";
 import type { Offered } from "./offered.ts";
 
 export const SIGNALS = ["traces", "metrics", "logs"] as const;
@@ -52,6 +53,8 @@ export type FlowSummary = {
   restarts: number;
   /** Absent if the host measures none of it, as with an updater before 0.5.0. */
   offered?: Offered;
+  /** Absent with an updater before 0.6.0, and in a sum of windows. */
+  complaints?: Complaints | undefined;
 };
 
 export const UNAVAILABLE_REASONS = ["disabled", "not_local", "unreachable", "too_large", "unreadable"] as const;

@@ -11,6 +11,7 @@ import {
   type Signal,
   isCount,
 } from "./summary.ts";
+import { COMPLAINING_KINDS, COMPLAINT_LIMITS, COMPLAINT_TYPES, type Complaint, type Complaints } from "./complaints.ts";
 import { decodeOffered, encodeOffered } from "./offered-wire.ts";
 
 export const FLOW_LIMITS = {
@@ -27,7 +28,7 @@ export const FLOW_LIMITS = {
   maxWatchMs: 900_000,
 } as const;
 
-/** Leaves out the errors, and then the bytes and what was offered, if they would make the report too large. */
+/** Leaves out the errors, and then the bytes, the complaints and what was offered, if they would make the report too large. */
 export function encodeReport(report: FlowReport): string {
   if ("unavailable" in report) return JSON.stringify({ unavailable: report.unavailable });
   let text = encodeSummary(report, 3);
@@ -56,8 +57,14 @@ function encodeSummary(report: FlowSummary, optional: number): string {
       ...optionalValues(it, optional),
     ]),
     offered: optional > 1 && report.offered !== undefined ? encodeOffered(report.offered) : undefined,
+    complaints: optional > 1 ? report.complaints && encodeComplaints(report.complaints, optional > 2) : undefined,
   });
 }
+
+const encodeComplaints = ({ isFromStart, rows }: Complaints, hasErrors: boolean): unknown[] => [
+  Number(isFromStart),
+  rows.map((it) => [it.kind, it.id, it.type, it.key, it.count, ...(hasErrors && it.error ? [it.error] : [])]),
+];
 
 /** An absent value is null if another one follows it, and is left out otherwise. */
 function optionalValues({ maybeRejected, bytes, error }: ExporterFlow, count: number): (number | string | null)[] {
@@ -81,7 +88,23 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
   if (uptimeMs > MAX_UPTIME_MS || (memoryBytes !== null && !isCount(memoryBytes))) return undefined;
   const components = decodeComponents(json, mask);
   const offered = Array.isArray(json["offered"]) ? { offered: decodeOffered(json["offered"]) } : {};
-  return components && { run, uptimeMs, windowMs, memoryBytes, restarts, ...components, ...offered };
+  const complaints = Array.isArray(json["complaints"]) ? decodeComplaints(json["complaints"], mask) : {};
+  return components && { run, uptimeMs, windowMs, memoryBytes, restarts, ...components, ...offered, ...complaints };
+}
+
+/** Complaints are optional evidence, so an invalid row is left out and the report still counts. */
+function decodeComplaints([fromStart, all]: readonly unknown[], mask: Mask): Pick<FlowSummary, "complaints"> {
+  if (!Array.isArray(all)) return {};
+  let errors = 0;
+  const rows = all.slice(0, COMPLAINT_LIMITS.rows).flatMap((row: unknown): Complaint | [] => {
+    const [named, id, typed, key, count, text]: unknown[] = Array.isArray(row) ? row : [];
+    const [kind, type] = [COMPLAINING_KINDS.find((it) => it === named), COMPLAINT_TYPES.find((it) => it === typed)];
+    if (kind === undefined || type === undefined || !isComponentId(id) || !isCount(count)) return [];
+    if (typeof key !== "string" || !/^\w{0,128}$/.test(key)) return [];
+    const error = isShort(text) && ++errors <= COMPLAINT_LIMITS.errors ? mask(text) : "";
+    return { kind, id, type, key, count, ...(error !== "" && { error }) };
+  });
+  return { complaints: { isFromStart: fromStart === 1, rows } };
 }
 
 /** Thirty years, which keeps the collector's start a valid date. */
@@ -103,14 +126,13 @@ function decodeComponents(json: Readonly<Record<string, unknown>>, mask: Mask) {
 type Row = [string, Signal, number, number, number, number, ...unknown[]];
 
 /** Longer error texts are dropped, which limits the CPU time spent on masking. */
-const MAX_UNMASKED_CHARS = 2_000;
+const isShort = (text: unknown): text is string => typeof text === "string" && text.length <= 2_000;
 
 function decodeExporters(rows: readonly Row[], mask: Mask): ExporterFlow[] {
   let errors = 0;
   return rows.map((row) => {
     const text = row[8];
-    const isUsable = typeof text === "string" && text.length <= MAX_UNMASKED_CHARS && ++errors <= FLOW_LIMITS.errors;
-    const error = isUsable ? mask(text) : "";
+    const error = isShort(text) && ++errors <= FLOW_LIMITS.errors ? mask(text) : "";
     return error === "" ? decodeExporter(row) : { ...decodeExporter(row), error };
   });
 }

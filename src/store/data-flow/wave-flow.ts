@@ -2,6 +2,7 @@
 import { untestedOf } from "../../domain/data-flow/gate/carriers.ts";
 import { FLOW_STATES, type FlowState } from "../../domain/data-flow/gate/flow-check.ts";
 import {
+  withoutError,
   decideOnDoubts,
   type Doubts,
   type GateFacts,
@@ -173,8 +174,7 @@ export async function readLatestWaveFlow(db: Db, row: Checked): Promise<(WaveFlo
   const latest = [...(await readWaveFlows(db, row))].toSorted(([a], [b]) => a - b).at(-1);
   if (latest === undefined) return undefined;
   const wave = (await readWaves(db, row.fleet, row.n)).find(({ k }) => k === latest[0]);
-  const { error: _error, ...flow } = latest[1];
-  return { wave: wave?.name ?? "", ...flow };
+  return { wave: wave?.name ?? "", ...withoutError(latest[1]) };
 }
 
 async function readGroups(

@@ -8,7 +8,7 @@ import { blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
 import type { DecideView } from "../../domain/rollout/decide.ts";
 import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
 import { describeCanary } from "../../domain/data-flow/gate/forecasts.ts";
-import { summarizeWaveFlow, type WaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
+import { summarizeWaveFlow, withoutError, type WaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
 import { isHeld, type Attribution } from "../../domain/rollout/holds.ts";
 import type { ControlView } from "../../domain/rollout/check-control.ts";
 import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
@@ -168,7 +168,7 @@ const viewOfWave = ({
   ...(unconfirmed > 0 && { unconfirmed }),
 });
 const flowLines = (flow: WaveFlow | undefined, more: readonly string[]) =>
-  flow && { flow: [...summarizeWaveFlow(flow), ...more] };
+  flow && { flow: [...summarizeWaveFlow(withoutError(flow)), ...more] };
 const withoutZeros = (counts: PhaseCounts): Partial<PhaseCounts> =>
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 

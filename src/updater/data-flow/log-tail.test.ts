@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { systemClock } from "../clock.ts";
-import type { ProgramResult } from "../host/run-program.ts";
+import { runProgram, type ProgramResult } from "../host/run-program.ts";
 import { fileTail, journalTail, MAX_READ_BYTES } from "./log-tail.ts";
 import { createRejectionSource } from "./rejection-source.ts";
 
@@ -61,6 +61,22 @@ it("reads adjacent ranges of the journal, also when nothing matches", async () =
     "--since=@400.000000 --until=@1000.000000 --grep=p",
     "--since=@1000.000001 --until=@1001.000000 --grep=p",
   ]);
+});
+
+it("ends a journalctl that has filled the limit", async () => {
+  const endless = {
+    file: process.execPath,
+    args: ["-e", "setInterval(() => console.log('x'.repeat(1e5)))"],
+    timeoutMs: 3_600_000,
+  };
+  const tail = journalTail({
+    unit: "u",
+    pattern: "p",
+    clock: systemClock,
+    run: (given) => runProgram({ ...given, ...endless }, systemClock),
+  });
+  const { text, hasGap } = await tail();
+  expect([text.length, hasGap]).toEqual([MAX_READ_BYTES, true]);
 });
 
 it("works with a journalctl that cannot filter", async () => {

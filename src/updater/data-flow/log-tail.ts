@@ -72,7 +72,7 @@ export function journalTail({ unit, pattern, newestFirst = false, run, clock }: 
         file: "journalctl",
         args: ["--no-pager", "--quiet", "--all", "--output=cat", `--unit=${unit}`, ...range, ...more],
         timeoutMs: JOURNAL_TIMEOUT_MS,
-        keep: { stream: "both", maxBytes: MAX_READ_BYTES },
+        keep: { stream: "both", maxBytes: MAX_READ_BYTES, isLimit: true },
       });
     let result = await query(filter);
     if (hasFailed(result) && filter.length > 0) {

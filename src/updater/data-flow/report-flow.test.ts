@@ -4,6 +4,7 @@ import { DEFAULT_SAMPLING } from "../../domain/data-flow/rejection-log.ts";
 import { watchMessage } from "../../protocol/data-flow.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
 import { systemClock } from "../clock.ts";
+import { ComplaintSource } from "./complaint-source.ts";
 import type { ErrorSource } from "./error-source.ts";
 import { FlowReporting } from "./report-flow.ts";
 
@@ -45,6 +46,7 @@ async function reportTimes(
         uptimeMs: nowMs,
       }),
     },
+    complaints: new ComplaintSource({ tails: [], clock: systemClock, log: { warn: () => undefined } }),
     rejections: async () => ({ rejections: [] }),
     clock: { ...systemClock, monotonicMs: () => nowMs, sleep },
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },

@@ -2,6 +2,7 @@
 import { withListener, type Handlers } from "../connection-listener.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { ExporterErrors, isFailing } from "../../domain/data-flow/exporter-errors.ts";
+import type { TimedReading } from "../../domain/data-flow/meter.ts";
 import { FlowReporter } from "../../domain/data-flow/reporter.ts";
 import { FLOW_TIMING, type FlowReport, type FlowSummary } from "../../domain/data-flow/summary.ts";
 import type { CustomSender } from "../../protocol/agent-client.ts";
@@ -9,11 +10,12 @@ import { reportMessage, watchIn } from "../../protocol/data-flow.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
+import type { ComplaintSource, Consent } from "./complaint-source.ts";
 import type { ErrorSource } from "./error-source.ts";
 import type { MetricsSource } from "./metrics-source.ts";
 import type { RejectionSource } from "./rejection-source.ts";
 
-type Deps = { source: MetricsSource; rejections: RejectionSource; clock: Clock; log: Log };
+type Deps = { source: MetricsSource; rejections: RejectionSource; complaints: ComplaintSource; clock: Clock; log: Log };
 
 /**
  * How long a report waits for errors from the log. It is short because a window ends when the server receives the
@@ -27,6 +29,8 @@ export class FlowReporting {
   private readonly errors = new ExporterErrors();
   private readingErrors: Promise<void> | undefined;
   private client: CustomSender | undefined;
+  /** The log is searched for rejections only then, which spares a healthy host a second program for each report. */
+  private mayHaveRejections = false;
   private isAccepted = false;
   private stamp: string | undefined;
   private state = "";
@@ -51,15 +55,15 @@ export class FlowReporting {
     return client;
   }
 
-  /** Resolves when `signal` is aborted. Without `errors`, reports have no text from the log. */
-  async run(isUpdating: () => boolean, signal: AbortSignal, errors?: ErrorSource): Promise<void> {
+  /** Resolves when `signal` is aborted. Without `errors` and `consent`, reports have no text from the log. */
+  async run(isUpdating: () => boolean, signal: AbortSignal, errors?: ErrorSource, consent?: Consent): Promise<void> {
     const { clock, log } = this.deps;
     signal.addEventListener("abort", () => this.wake.abort(), { once: true });
     while (!signal.aborted) {
       if (this.wake.signal.aborted) this.wake = new AbortController();
       let waitMs: number = FLOW_TIMING.fastEveryMs;
       try {
-        if (this.isAccepted) waitMs = Math.min(waitMs, await this.poll(isUpdating(), errors));
+        if (this.isAccepted) waitMs = Math.min(waitMs, await this.poll(isUpdating(), errors, consent));
         await this.deps.source.followFiles();
       } catch (error) {
         log.warn({ error: String(error) }, "cannot measure the data flow");
@@ -78,26 +82,34 @@ export class FlowReporting {
   }
 
   /** Reports if a reading is due. Returns the time until the next one. */
-  private async poll(isUpdating: boolean, errors: ErrorSource | undefined): Promise<number> {
-    const { source, rejections, clock } = this.deps;
+  private async poll(isUpdating: boolean, errors?: ErrorSource, consent?: Consent): Promise<number> {
+    const { source, complaints, clock } = this.deps;
     const { reporter } = this;
     const stamp = source.configStamp();
     if (isUpdating || stamp !== (this.stamp ?? stamp)) reporter.noteChange(clock.monotonicMs());
     this.stamp = stamp;
     if (reporter.dueInMs(clock.monotonicMs()) === 0) {
       const read = await source.read();
-      // Read the log after the counters, because the collector logs a response before it counts the items.
-      if (!("unavailable" in read) && reporter.needsLog(read))
-        reporter.noteLog({ ...(await rejections()), sampling: source.logSampling() });
+      if (!("unavailable" in read)) await this.readLog(read, consent);
       const newRun = (clock.nowNanos() / 1_000_000n).toString(36);
       if ("unavailable" in read) this.send(reporter.noteFailure(clock.monotonicMs(), read.unavailable));
       else {
-        const report = reporter.noteReading(read, { newRun, restarts: read.restarts });
+        const counts = reporter.noteReading(read, { newRun, restarts: read.restarts });
+        const report = counts !== undefined && "run" in counts ? { ...counts, complaints: complaints.take() } : counts;
         const isSummary = report !== undefined && "run" in report;
         this.send(isSummary && errors !== undefined ? await this.withErrors(report, read.toMs, errors) : report);
       }
     }
     return reporter.dueInMs(clock.monotonicMs());
+  }
+
+  /** Comes after the counters, because the collector logs a response before it counts the items. */
+  private async readLog(reading: TimedReading, consent: Consent | undefined): Promise<void> {
+    const { source, complaints, rejections } = this.deps;
+    if ((await complaints.read(reading, consent)).mayHaveRejections) this.mayHaveRejections = true;
+    if (!this.mayHaveRejections || !this.reporter.needsLog(reading)) return;
+    this.mayHaveRejections = false;
+    this.reporter.noteLog({ ...(await rejections()), sampling: source.logSampling() });
   }
 
   private async withErrors(summary: FlowSummary, toMs: number, source: ErrorSource): Promise<FlowSummary> {

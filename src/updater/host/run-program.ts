@@ -10,8 +10,8 @@ export type ProgramRun = {
   cwd?: string | undefined;
   uid?: number | undefined;
   gid?: number | undefined;
-  /** How much output to keep. The default is 64 KiB of both streams. */
-  keep?: { stream: "stdout" | "both"; maxBytes: number } | undefined;
+  /** How much output to keep. The default is 64 KiB of both streams. With `isLimit`, more ends the program like a timeout. */
+  keep?: { stream: "stdout" | "both"; maxBytes: number; isLimit?: boolean } | undefined;
 };
 export type ProgramResult = {
   /** Null if the program was killed by a signal or timed out. */
@@ -23,7 +23,7 @@ export type ProgramResult = {
 /** Runs a fixed binary; `what` names the call in errors. */
 export type RunBinary = (what: string, run: Omit<ProgramRun, "file">) => Promise<ProgramResult>;
 
-const KEEP = { stream: "both", maxBytes: 64 * 1024 } as const;
+const KEEP: NonNullable<ProgramRun["keep"]> = { stream: "both", maxBytes: 64 * 1024 };
 const BUSY_TRIES = 20;
 const BUSY_WAIT_MS = 50;
 
@@ -58,6 +58,7 @@ async function runOnce({ file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP 
     const take = (chunk: Buffer) => {
       if (bytes < keep.maxBytes) chunks.push(chunk.subarray(0, keep.maxBytes - bytes));
       bytes += chunk.byteLength;
+      if (keep.isLimit === true && bytes > keep.maxBytes && !timedOut) cutOff();
     };
     child.stdout.on("data", take);
     if (keep.stream === "both") child.stderr.on("data", take);
@@ -72,10 +73,11 @@ async function runOnce({ file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP 
         if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
       }
     };
-    const timer = setTimeout(() => {
+    const cutOff = () => {
       timedOut = true;
       endGroup();
-    }, timeoutMs);
+    };
+    const timer = setTimeout(cutOff, timeoutMs);
     child.once("error", (error) => {
       clearTimeout(timer);
       reject(error);

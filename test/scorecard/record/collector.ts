@@ -31,7 +31,9 @@ export async function startCollector(
   config: Config,
   onLine: (line: string) => void,
 ): Promise<Running> {
-  const child = spawn(machine.binary, [writeConfig(machine, config)], {
+  // Without its capabilities, root is bound by the modes of files too.
+  const limits = process.getuid?.() === 0 ? ["--bounding-set=-all", "--inh-caps=-all"] : [];
+  const child = spawn("setpriv", [...limits, machine.binary, writeConfig(machine, config)], {
     cwd: machine.folder,
     env: { GOMAXPROCS: "1" },
     stdio: ["ignore", "ignore", "pipe"],

@@ -27,7 +27,9 @@ function itemsOf(signal: string, resource: Buffer): Item[] {
   return fields(resource, 2, 2).flatMap((record) => {
     if (signal.includes("metrics")) return pointsOf(record);
     if (signal.includes("trace")) return { stream: streamOf(fields(record, 5)[0]), time: timeOf(fields(record, 7)[0]) };
-    const line = String(fields(record, 5, 1)[0]);
+    // A syslog record counts only if it was parsed.
+    const message = fields(record, 6).find((it) => String(fields(it, 1)[0]) === "message");
+    const line = String((message === undefined ? fields(record, 5, 1) : fields(message, 2, 1))[0]);
     return { stream: streamOf(line), time: Number(line.split(" ")[1]) };
   });
 }

@@ -18,6 +18,12 @@ const CUMULATIVE = 2;
 
 export const lineOf = ({ stream }: Source, { time }: Batch): string => `${stream} ${time} request handled`;
 
+/** Each statsd line of a minute has its own name, so that it becomes one point. */
+export const datagramOf = (source: Source, batch: Batch, at: number): string =>
+  source.kind === "syslog"
+    ? `<14>1 ${new Date(batch.time).toISOString()} web ${source.stream} 1 - - ${lineOf(source, batch)}`
+    : `${source.stream}.s${new Date(batch.time).getSeconds()}.n${at}:1|${source.suffix ?? "g"}`;
+
 /** An export request. The three signals use the same field numbers for the resource, the scope and the items. */
 export function requestOf(source: Source, batch: Batch): Buffer {
   const write = source.kind === "spans" ? spansOf : source.kind === "logs" ? logsOf : metricOf;

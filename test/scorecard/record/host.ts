@@ -1,5 +1,6 @@
 /** One host: its collector, its backend and its readings. Times are epoch milliseconds. */
 import { request } from "undici";
+import { COMPLAINT_PATTERN } from "../../../src/domain/data-flow/complaint-log.ts";
 import { parseMetrics } from "../../../src/domain/data-flow/prometheus-text.ts";
 import { FLOW_TIMING } from "../../../src/domain/data-flow/summary.ts";
 import { valueAt } from "../../../src/domain/value-at.ts";
@@ -16,6 +17,8 @@ import { portUseOf, readSockets } from "../../../src/updater/data-flow/port-use.
 import type { Socket } from "../../../src/updater/host/ports.ts";
 import { systemClock } from "../../../src/updater/clock.ts";
 import { readsLines } from "../../../src/domain/data-flow/components.ts";
+
+const RELEVANT = new RegExp(COMPLAINT_PATTERN);
 
 const hexOf = (address: string): string =>
   Buffer.from(address.split(".").map(Number).toReversed()).toString("hex").toUpperCase();
@@ -72,7 +75,7 @@ export class Host implements Destination {
   async start(config: Config): Promise<void> {
     this.#config = config;
     this.#running = await startCollector(this.#machine, config, (line) => {
-      if (/partial success/i.test(line)) this.recording.logLines.push({ atMs: Date.now(), line });
+      if (RELEVANT.test(line)) this.recording.logLines.push({ atMs: Date.now(), line });
     });
     this.started = Date.now();
   }

@@ -11,11 +11,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { buildScorecardCollector } from "../../support/processes/go-peers.ts";
+import { buildPipelineCollector, buildScorecardCollector } from "../../support/processes/go-peers.ts";
 import { folderOf, type Delivery, type Recording } from "../recording.ts";
 import { FULL, SMOKE, startRound } from "./round.ts";
 import { MINUTE, type Scenario } from "./scenario.ts";
 import { HELD_OUT } from "./scenarios/held-out.ts";
+import { PIPELINES } from "./scenarios/pipelines.ts";
 import { TUNING } from "./scenarios/tuning.ts";
 import { bytesPerItem, shareOf } from "./truth.ts";
 
@@ -30,9 +31,11 @@ const { values, positionals } = parseArgs({
   },
 });
 const [set, ...names] = positionals;
-if (set !== "tuning" && set !== "held-out")
-  fail("usage: npm run scorecard:record -- tuning|held-out [name…] [--missing] [--before N] [--after N] [--smoke]");
-const all = set === "tuning" ? TUNING : HELD_OUT;
+if (set !== "tuning" && set !== "held-out" && set !== "pipelines")
+  fail(
+    "usage: npm run scorecard:record -- tuning|held-out|pipelines [name…] [--missing] [--before N] [--after N] [--smoke]",
+  );
+const all = { tuning: TUNING, "held-out": HELD_OUT, pipelines: PIPELINES }[set];
 const named = names.map((name) => all.find((it) => it.name === name) ?? fail(`${set} has no scenario "${name}"`));
 const chosen = (named.length > 0 ? named : all).filter(
   ({ name }) => !values.missing || !existsSync(fileOf(folderOf(set), name)),
@@ -43,7 +46,7 @@ const timing = {
   beforeMs: msOf(values.before) ?? usual.beforeMs,
   afterMs: msOf(values.after) ?? usual.afterMs,
 };
-const binary = await buildScorecardCollector();
+const binary = await (set === "pipelines" ? buildPipelineCollector("0.164.1") : buildScorecardCollector());
 if (!values.isolated) restartInOwnNetwork();
 
 const folder = mkdtempSync(join(tmpdir(), "myriarch-scorecard-"));

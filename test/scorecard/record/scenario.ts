@@ -34,8 +34,12 @@ export type Arrivals = string[] | Record<string, number>;
 export type Source = {
   /** Lowercase letters only. The service name, and the first word of each span name, metric name or log line. */
   stream: string;
-  /** `file` appends lines to `<stream>.log`. The other kinds are sent over OTLP. */
-  kind: "spans" | "logs" | "gauges" | "counters" | "file";
+  /** `file` appends lines to `<stream>.log`. `syslog` (RFC 5424) and `statsd` use UDP, and the other kinds OTLP. */
+  kind: "spans" | "logs" | "gauges" | "counters" | "file" | "syslog" | "statsd";
+  /** Files only: the collector may not read it. */
+  isUnreadable?: boolean;
+  /** Statsd only: what follows the value. Defaults to `g`. */
+  suffix?: string;
   pattern: Pattern;
   /** Defaults to `http`. */
   protocol?: "http" | "grpc";
@@ -55,11 +59,15 @@ export type Source = {
   instances?: number;
 };
 
+/** A Prometheus endpoint. Its series should arrive while the receiver `prometheus` has a job named like its stream. */
+export type Target = { stream: string; port: number; series: number };
+
 /** A host before the change. Scenarios with the same base object share their comparison hosts, which saves CPU. */
 export type Base = {
   traffic: Recording["traffic"];
   config: Config;
   sources: Source[];
+  targets?: Target[];
   /** Defaults to `["system"]`. */
   hostMetricsArriveAs?: Arrivals;
 };

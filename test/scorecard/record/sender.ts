@@ -1,11 +1,12 @@
 /** Sends a source's items over one long-lived connection, as an SDK does. */
+import { createSocket } from "node:dgram";
 import { appendFileSync } from "node:fs";
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "undici";
-import { lineOf, requestOf, type Batch } from "./encode.ts";
+import { datagramOf, lineOf, requestOf, type Batch } from "./encode.ts";
 import type { Source } from "./scenario.ts";
 
 /** Like an SDK, a sender retries long enough to outlast a restart. */
@@ -30,8 +31,16 @@ export const portOf = ({ port, protocol }: Source): number => port ?? (protocol 
 export function openSender(source: Source, to: Destination): (batch: Batch) => Promise<void> {
   if (source.kind === "file")
     return async (batch) =>
-      appendFileSync(join(to.folder, `${source.stream}.log`), `${lineOf(source, batch)}\n`.repeat(batch.count));
+      appendFileSync(join(to.folder, `${source.stream}.log`), `${lineOf(source, batch)}\n`.repeat(batch.count), {
+        mode: source.isUnreadable ? 0o200 : 0o644,
+      });
   const port = portOf(source);
+  if (source.kind === "syslog" || source.kind === "statsd") {
+    const socket = createSocket("udp4").bind(0, "127.0.0.1");
+    return async (batch) => {
+      for (let at = 0; at < batch.count; at++) socket.send(datagramOf(source, batch, at), port, to.address);
+    };
+  }
   const origin = `http://${to.address}:${port}`;
   const paths = source.kind === "spans" ? TRACES : source.kind === "logs" ? LOGS : METRICS;
   const from = source.isRemote ? REMOTE_ADDRESS : "127.0.0.1";

@@ -4,6 +4,7 @@ import { until } from "./clock.ts";
 import type { Machine } from "./collector.ts";
 import { Host } from "./host.ts";
 import type { Base, Scenario } from "./scenario.ts";
+import { pointsDue, serveTarget } from "./target.ts";
 import { openTraffic } from "./traffic.ts";
 import { Ledger } from "./truth.ts";
 
@@ -20,11 +21,12 @@ export type Result = {
 export async function recordComparisonHost(
   machine: Machine,
   name: string,
-  { config, sources }: Base,
+  { config, sources, targets = [] }: Base,
   { start, change, end }: Schedule,
 ): Promise<HostRecording> {
   const host = new Host(machine, config, undefined);
   await host.startBackend(undefined, change);
+  await Promise.all(targets.map((it) => serveTarget(it, host.address)));
   await until(start);
   await host.start(config);
   const send = openTraffic({ name, sources, change, ledger: undefined }, host);
@@ -40,6 +42,7 @@ export async function recordCanary(machine: Machine, scenario: Scenario, schedul
   const ledger = new Ledger(scenario, change);
   const host = new Host(machine, base.config, ledger);
   await host.startBackend(refusal, change);
+  const targets = await Promise.all((base.targets ?? []).map((it) => serveTarget(it, host.address)));
   await until(start);
   await host.start(base.config);
   const firstStarted = host.started;
@@ -54,5 +57,9 @@ export async function recordCanary(machine: Machine, scenario: Scenario, schedul
   await host.stop();
   ledger.offerScrapes(firstStarted, change);
   ledger.offerScrapes(host.started, drained);
+  for (const it of targets) {
+    ledger.offer(it, firstStarted, pointsDue(it, base.config, firstStarted, change));
+    ledger.offer(it, host.started, pointsDue(it, after, host.started, drained));
+  }
   return { canary: host.recording, controls: [], started: host.started, truth: ledger.truth() };
 }

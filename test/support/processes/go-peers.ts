@@ -45,13 +45,18 @@ export async function buildCollector({ generation, ...claims }: Release, os?: Go
   return withClaims(await buildModule(moduleOf("collector", generation), ".", ["release"], os), claims);
 }
 
-/** A collector with OTTL, file log operators and the components that buffer. It also runs under the current supervisor. */
+/** Leaves out Prometheus's service discovery for clouds, whose clients take long to compile. */
+const STATIC_TARGETS = "remove_all_sd";
+
+/** A collector with OTTL, scrapes, log operators and the components that buffer. It runs under the current supervisor. */
 export const buildPipelineCollector = async (version: string): Promise<string> =>
-  withClaims(await buildModule("collector-pipelines", ".", ["release"]), { version });
+  withClaims(await buildModule("collector-pipelines", ".", ["release"], undefined, STATIC_TARGETS), { version });
 
 /** The pipeline collector with the components that only the scorecard's recorder needs. CI never builds it. */
 export const buildScorecardCollector = async (): Promise<string> =>
-  withClaims(await buildModule("collector-pipelines", ".", ["release"], "linux", "scorecard"), { version: "0.164.1" });
+  withClaims(await buildModule("collector-pipelines", ".", ["release"], "linux", `${STATIC_TARGETS},scorecard`), {
+    version: "0.164.1",
+  });
 
 /** A collector with `file_log` and `k8s_attributes`, which runs under the current supervisor. CI never builds it. */
 export const buildKubernetesCollector = async (version: string): Promise<string> =>

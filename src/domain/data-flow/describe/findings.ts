@@ -1,6 +1,7 @@
 /** Every sentence about a finding. None has a host's own error text, because they reach notifications. */
 import { listText, plural } from "../../plural.ts";
-import { isTrouble, lostShare, type Finding, type RuleName } from "../finding.ts";
+import { MERGED_POINTS } from "../complaints.ts";
+import { isTrouble, lostShare, type Details, type Finding, type RuleName } from "../finding.ts";
 import { memoryText, percentText, rateText } from "../gate/figures.ts";
 import { BLIND_CHANGE, type GateFinding } from "../gate/flow-check.ts";
 import { changeText, marginText } from "../gate/forecasts.ts";
@@ -67,6 +68,8 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
       ? `bytes of ${it.signal} to ${it.id} are outside the forecast's margin`
       : `${it.signal} to ${it.id} are outside the margin of ${marginText(it.forecast?.margin ?? 0)}`,
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
+  component_complains: ({ id, complaint }) =>
+    `${id} ${complaintText(complaint)}${complaint?.isSilent === true ? ", and has passed on no data" : ""}`,
   silent: (it) =>
     `no ${it.signal} ${it.site.kind === "receiver" ? "accepted" : "sent"}${it.by} since the change (${rateText(it.rateBefore ?? 0)} before)`,
   blind_exporter: (it) => `the counters of ${it.id} prove no delivery`,
@@ -75,6 +78,13 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
     return because === "stopped" ? "the collector's metrics have stopped" : "no metrics since the change";
   },
 };
+
+function complaintText(it: Details["complaint"]): string {
+  if (it?.type === "denied") return "has no permission to read a file";
+  if (it?.type !== "counter") return "logs new warnings or errors since the change";
+  if (it.counter === MERGED_POINTS) return "makes fewer series than it gets points, so some may collide or be dropped";
+  return `counts new failures${it.counter ? ` in otelcol_${it.counter}` : ""}`;
+}
 
 export function describeFinding(finding: Finding, address?: string): string {
   const it = partsOf(finding, address === undefined ? "" : ` to ${address}`);

@@ -1,5 +1,6 @@
 /** What a host did before a change, reduced to the few numbers that the comparison needs. Stored as JSON. */
 import { FLOW_TIMING, perSecond, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
+import { complaintBaseline, type ComplaintBaseline } from "./complaint-baseline.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import { spreadOf, steadyRate, type Spread } from "./spread.ts";
 import {
@@ -81,6 +82,8 @@ export type Baseline = {
   figures: Figures | null;
   /** Absent in rows written by 0.4.0, and if the host measures none of it. */
   offered?: OfferedBaseline;
+  /** Absent in rows written by 0.5.0, and with an updater of that age. */
+  complaints?: ComplaintBaseline;
   /** When the baseline was taken, and what the host ran then. Both are absent in rows written by 0.2.0. */
   takenMs?: number;
   state?: HostState;
@@ -120,6 +123,7 @@ export function baselineOf(
   const all = totalsOf(samples);
   const longer = past.length === samples.length ? all : totalsOf(past);
   const offered = offeredBaseline(minutes.map((it) => it.samples));
+  const complaints = complaintBaseline(samples);
   const memory = samples.flatMap(({ memoryBytes }) => memoryBytes ?? []);
   return {
     run: last.run,
@@ -135,6 +139,7 @@ export function baselineOf(
     memoryBytes: memory.length === 0 ? null : Math.max(...memory),
     figures: figuresOf(periodsOf(samples, 5 * MINUTE_MS, 1).flat()),
     ...(offered && { offered }),
+    ...(complaints && { complaints }),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Turns a host's findings into the state of its check. */
 import { listText } from "../../plural.ts";
 import { describeFinding, describeHarm, describeOpen, describeUnknown, describeVerdict } from "../describe/findings.ts";
-import { isTrouble } from "../finding.ts";
+import { isTrouble, siteKey } from "../finding.ts";
 import { covers } from "../ledger.ts";
 import { hasDelivered } from "../rules/output.ts";
 import type { HostScene } from "../rules/scene.ts";
@@ -71,7 +71,11 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   const says = isSame ? check.says : describeVerdict(named, findings);
   if (at.isWaived && state !== "regressed")
     return settle(check, "no_evidence", `${says}; a user has overridden the hold`);
-  const error = named.details?.error === undefined ? undefined : `${named.site.id}: ${named.details.error}`;
+  // A component's complaint says why its counts are bad. The error of a revert goes into the rollout's history.
+  const own = [named, ...findings.filter((it) => state !== "regressed" && siteKey(it.site) === siteKey(named.site))];
+  const [error] = own.flatMap(({ site, details }) =>
+    details?.error === undefined ? [] : `${site.id}: ${details.error}`,
+  );
   const next = { ...settle(check, state, says), error, stream: streamOf(first.site) };
   if (state === "backend") return { ...next, allowances: [] };
   if (state === "unconfirmed") return { ...next, allowances: acceptable(found), cause: causeOf(found) };

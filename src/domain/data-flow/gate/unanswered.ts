@@ -19,6 +19,8 @@ function returned(check: FlowCheck, when: string): FlowCheck {
   const says = `${check.says}; nobody answered the hold ${when}`;
   return {
     ...settle(check, "regressed", says),
+    // The error of a revert goes into the rollout's history, which must not quote a component's log.
+    ...(check.findings?.some(({ rule }) => rule === "component_complains") && { error: undefined }),
     harm: "may have lost data",
     stream,
     cause: "unanswered",

@@ -94,7 +94,7 @@ export type WaveFlow = {
   others: GroupFlow | null;
   /** The most important finding of a host; empty if there is none. */
   finding: string;
-  /** The error of that host's exporter. Notifications leave it out. */
+  /** The error of that host's component. Notifications leave it out. */
   error?: string;
   /** When `returnAfter` reverts the first of the wave's hosts. */
   returnsAt?: string;
@@ -158,6 +158,9 @@ export const describeWaveFlow = (flow: WaveFlow, nowMs?: number): string[] =>
 
 /** Like `describeWaveFlow`, with one line for the updated hosts and one for the others. For logs and messages. */
 export const summarizeWaveFlow = (flow: WaveFlow): string[] => linesOf(flow, (group) => [describeGroup(group)]);
+
+/** For notifications and workflow histories, which must not quote a host's log. */
+export const withoutError = ({ error: _error, ...flow }: WaveFlow): WaveFlow => flow;
 
 function linesOf(flow: WaveFlow, figuresOf: (group: GroupFlow) => string[]): string[] {
   const { counts, updated, others, finding, error, returnsAt, untested = [], partlyUnknown = 0 } = flow;

@@ -28,8 +28,21 @@ export function levelOf({ before, wasEveryMs, everyMs, slowdown = 1 }: Source): 
   if (everyMs === 0 || everyMs > wasEveryMs || slowdown > 1) return undefined;
   const slow = wasEveryMs >= 60_000 ? Math.min(perSecond(before.perBusyMinute, wasEveryMs), 1.5 * before.rate) : 0;
   const mean =
-    perSecond(scrapeSize(before.history?.slice(-10) ?? [], wasEveryMs), wasEveryMs) || (before.steady?.mean ?? slow);
+    cycleRate(before.history?.slice(-30) ?? [], wasEveryMs) ||
+    perSecond(scrapeSize(before.history?.slice(-10) ?? [], wasEveryMs), wasEveryMs) ||
+    (before.steady?.mean ?? slow);
   return mean > 0 ? { mean, deviation: 0 } : undefined;
+}
+
+/**
+ * If the slowest job takes longer than a minute, minutes differ by which jobs and targets they have. Only a whole cycle
+ * has each of them once. The median leaves out a cycle with a scrape on its edge. 0 without a whole cycle.
+ */
+function cycleRate(minutes: readonly number[], everyMs: number): number {
+  const length = minutes.findIndex((_, at) => ((at + 1) * 60_000) % everyMs === 0) + 1;
+  if (everyMs <= 60_000 || length === 0) return 0;
+  const sums = minutes.slice(length - 1).map((_, at) => sumOf(minutes.slice(at, at + length), (it) => it));
+  return perSecond(sums.toSorted((a, b) => a - b)[Math.floor(sums.length / 2)] ?? 0, length * 60_000);
 }
 
 /** The size that makes each minute a whole number of scrapes, one more or less than its share. 0 if there is none. */

@@ -3,7 +3,7 @@ import { lostShare, siteKey, type Finding, type Site } from "../finding.ts";
 import { fillOf, isLong, isStalled, isStuck } from "../queue.ts";
 import type { FlowReport, FlowSample, Signal } from "../summary.ts";
 
-export type CountedKind = Exclude<Site["kind"], "port" | "collector">;
+export type CountedKind = Extract<Site["kind"], "receiver" | "processor" | "exporter">;
 /** `delay`: the exporter's queue is `stuck`, or it is `possible` that it holds more than requests in flight. */
 export type Reported = Finding & {
   site: { kind: CountedKind; signal: Signal; id: string };

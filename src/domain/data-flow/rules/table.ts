@@ -1,6 +1,7 @@
 /** The rules of the data flow gate, in the order of a pipeline. docs/reference/data-flow-rules.md is generated from them. */
 import type { RuleName } from "../finding.ts";
 import { failures, firstFailures, queues, recurringFailures } from "./exporters.ts";
+import { complaints } from "./complaints.ts";
 import { addedFiles, droppedFiles, lostLines, repeatedLines } from "./files.ts";
 import { misses } from "./forecast.ts";
 import { blindExporters, missingMetrics, silences } from "./gaps.ts";
@@ -90,6 +91,9 @@ export const RULES: readonly Test[] = [
   row("forecast_missed.larger", "window", "grown", "rate", "hold", (it) => misses(it, "bytes", 1)),
   // The collector's memory is `maxMemoryGrowth` and 100 MiB above its earlier peak, without more load.
   row("memory_grew.window", "window", "grown", "count", "revert", memory),
+  // A new warning, error or failure count is in three reports that span two windows. One is enough at a new receiver or
+  // exporter that moves nothing. See [complaints](#complaints).
+  row("component_complains.sum", "sum", "failing", "count", "hold", complaints),
   // A receiver or exporter had traffic, and has none for `maxWait` after the change. Rare traffic is awaited for six
   // times as long, at most 30 minutes, and only until one changed host has delivered it.
   gap("silent", "silence", silences),
