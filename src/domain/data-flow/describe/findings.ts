@@ -1,7 +1,7 @@
 /** Every sentence about a finding. None has a host's own error text, because they reach notifications. */
 import { listText, plural } from "../../plural.ts";
 import { MERGED_POINTS } from "../complaints.ts";
-import { isTrouble, lostShare, type Details, type Finding, type RuleName } from "../finding.ts";
+import { lostShare, siteKey, type Details, type Finding, type RuleName } from "../finding.ts";
 import { memoryText, percentText, rateText } from "../gate/figures.ts";
 import { BLIND_CHANGE, type GateFinding } from "../gate/flow-check.ts";
 import { changeText, marginText } from "../gate/forecasts.ts";
@@ -152,7 +152,9 @@ export function describeHarm(first: GateFinding, all: readonly GateFinding[]): s
   const [{ rule, site, isTotal }, signals] = [first, listText(signalsOf(first, all))];
   if (rule === "memory_grew") return "used too much memory";
   if (rule === "items_refused") return `refused ${signals}`;
-  const hasOthers = all.some((it) => !isTrouble(it) && it.measured > 0 && it.site.signal === site.signal);
+  const hasOthers = all.some(
+    (it) => it.result === "proved" && it.site.signal === site.signal && siteKey(it.site) !== siteKey(site),
+  );
   if (rule === "intake_fell") return `${isTotal && !hasOthers ? "stopped receiving" : "received fewer"} ${signals}`;
   return isTotal ? `stopped delivering ${signals}${hasOthers ? ` to ${site.id}` : ""}` : `lost ${signals}`;
 }

@@ -710,6 +710,12 @@ test("an outage does not end the hold for failures that began before it", () => 
   expect([380, 470, 500].map((untilS) => run({ ...given, untilS }).cause)).toEqual(["lost", "lost", "lost"]);
 });
 
+test("a headline names the exporter only if another one still delivers", () => {
+  const late = (before: Script, failing: Script) => run({ before, after: (s) => (s > 100 ? failing : before)(s) }).harm;
+  const harms = [late(WELL, rejected), late(VENDORS, to({ otlp: [0, 80, 0], vendor: [80, 0, 0] }))];
+  expect(harms.map((it) => it?.includes("otlp"))).toEqual([false, true]);
+});
+
 test("an overridden hold still records its loss", () => {
   expect(run({ after: to({ otlp: [76, 4, 0] }), isWaived: true })).toMatchObject({
     state: "no_evidence",

@@ -1,17 +1,24 @@
 /** With `returnAfter`, a host that may be losing data does not keep the change while nobody answers the hold. */
 import { lengthText } from "../../explain/explain-time.ts";
-import { settle, type FlowCheck } from "./flow-check.ts";
+import { isStop, settle, type FlowCheck } from "./flow-check.ts";
 import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { lostStream } from "./losses.ts";
 import { plural } from "../../plural.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 
 const isRise = ({ of }: Allowance): boolean => of === "growth" || of === "surge";
-export const mayBeLoss = (allowances: readonly Allowance[]): boolean =>
-  allowances.length === 0 || !allowances.every(isRise);
+const mayBeLoss = (allowances: readonly Allowance[]): boolean => allowances.length === 0 || !allowances.every(isRise);
 
-const isReturnable = ({ state, cause, allowances }: FlowCheck): boolean =>
+const mayLoseData = ({ state, cause, allowances }: FlowCheck): boolean =>
   state === "unconfirmed" && (cause === "lost" || mayBeLoss(allowances));
+
+/** A complaint only holds, so it must not be all that makes a host look like losing data. */
+function isReturnable(check: FlowCheck): boolean {
+  const results = (check.findings ?? []).filter(isStop).map(({ result }) => result);
+  return (
+    mayLoseData(check) && !(results.includes("failing") && results.every((it) => it === "failing" || it === "grown"))
+  );
+}
 
 function returned(check: FlowCheck, when: string): FlowCheck {
   const loss = check.allowances.find((it) => !isRise(it));
@@ -51,7 +58,7 @@ export type UnconfirmedHost = { hostName: string; check: FlowCheck };
 
 /** An abort moves no host, so it must say which hosts may go on losing data. Undefined if there are none. */
 export function describeAbandoned(rollout: string, hosts: readonly UnconfirmedHost[]): string | undefined {
-  const [first, ...others] = hosts.filter(({ check }) => isReturnable(check));
+  const [first, ...others] = hosts.filter(({ check }) => mayLoseData(check));
   if (first === undefined) return undefined;
   const more = others.length === 0 ? "" : ` and ${plural(others.length, "other host")}`;
   return `${printableName(first.hostName)}${more} kept the change and may lose data until a fix or a rollback of ${rollout} (${first.check.says})`;
