@@ -159,8 +159,11 @@ test("the logged text is only in the error, and outlasts the reports that had it
   });
   expect(error).toBe("acme: planted");
   expect(JSON.stringify(rest)).not.toContain("planted");
-  expect(returnBeforeSuccessor(run({ after: always({ error: "planted" }) }))).toMatchObject({
-    state: "regressed",
-    error: undefined,
-  });
+});
+
+test("a complaint reverts no host, and its text stays out of a revert for another loss", () => {
+  const held = run({ after: always({ error: "planted" }) });
+  expect([held.state, returnBeforeSuccessor(held)]).toEqual(["unconfirmed", undefined]);
+  const findings = (held.findings ?? []).flatMap((it) => [it, { ...it, rule: "lines_lost", result: "lost" } as const]);
+  expect(returnBeforeSuccessor({ ...held, findings })).toMatchObject({ state: "regressed", error: undefined });
 });
