@@ -100,7 +100,8 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
   const groups = Map.groupBy(await withChanges(db, running), ({ from, change }) =>
     lookbackMs(policy, from.baseline, change),
   );
-  const comparisonHosts = await loadComparisonHosts(db, scope, Math.max(...groups.keys()), batch);
+  const comparisonHosts = await loadComparisonHosts(db, scope, Math.max(...groups.keys()));
+  let shortestMs = Infinity;
   const untested = (await readStreams(db, scope.row)).flatMap(({ key, isTested }) => (isTested ? [] : key));
   // A catch-up applies the last known good state, so it has no canary to return.
   const hold = scope.row.kind === "change" ? scope.row.holds.data_flow : undefined;
@@ -112,7 +113,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
     );
     for (const { from, change } of group) {
       const { accepted } = from.check;
-      const { isWatched, nextMs, ...result } = checkHost({
+      const { isWatched, nextMs, shownMs, ...result } = checkHost({
         check: from.check,
         baseline: from.baseline,
         change,
@@ -129,10 +130,12 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
         policy: { ...policy, allowances: [...policy.allowances, ...(accepted?.allowances ?? [])] },
         nowMs,
       });
+      shortestMs = Math.min(shortestMs, shownMs);
       batch.results.push({ ...result, from, change, nextMs: onTick(nextMs) });
       if (isWatched) batch.watched.set(from.host, watchEveryMs(policy, forMs));
     }
   }
+  batch.figures = comparisonHosts.flatMap((it) => comparisonFigures(it, shortestMs));
   if (batch.watched.size > 0)
     for (const { host } of comparisonHosts) batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));
   return batch;
@@ -176,12 +179,14 @@ function stageOf(due: DueCheck, scope: Scope): "over" | "waiting" | "running" {
 
 type Loaded = ComparisonSamples & ComparisonHost;
 
-async function loadComparisonHosts(
-  db: Db,
-  { row, policy, nowMs }: Scope,
-  forMs: number,
-  batch: Batch,
-): Promise<Loaded[]> {
+/** They cover the same time as the figures of the updated hosts, beside which they are shown. */
+function comparisonFigures({ host, samples, fromMs, isPeer }: Loaded, forMs: number): ComparisonFigures[] {
+  const recent = samples.filter(({ atMs, windowMs }) => isPeer !== true && atMs - windowMs / 2 > fromMs);
+  const after = figuresOf(periodsOf(recent, forMs, 1).flat());
+  return after === null ? [] : [{ host, after, atMs: recent.at(-1)?.atMs ?? 0 }];
+}
+
+async function loadComparisonHosts(db: Db, { row, nowMs }: Scope, forMs: number): Promise<Loaded[]> {
   const load = async (hosts: readonly ComparisonHost[]): Promise<Loaded[]> => {
     const samples = await readFlowSamples(
       db,
@@ -191,11 +196,6 @@ async function loadComparisonHosts(
     return hosts.map((it) => ({ ...it, samples: samples.get(it.host) ?? [] }));
   };
   const comparisonHosts = await load(await readComparisonHosts(db, row));
-  for (const { host, samples, fromMs } of comparisonHosts) {
-    const recent = samples.filter(({ atMs, windowMs }) => atMs - windowMs / 2 > fromMs);
-    const after = figuresOf(periodsOf(recent, policy.windowMs, 1).flat());
-    if (after !== null) batch.figures.push({ host, after, atMs: recent.at(-1)?.atMs ?? nowMs });
-  }
   const isReporting = ({ samples }: Loaded): boolean => nowMs - (samples.at(-1)?.atMs ?? 0) <= FLOW_TIMING.staleAfterMs;
   const reporting = comparisonHosts.filter(isReporting);
   // If the only comparison host with traffic has itself been updated, its own check needs peers.

@@ -60,7 +60,8 @@ function rowsOf({ components, pipelines, edges }: FlowGraph): Row[] {
 }
 
 function notesOf({ kind, finding, edit, queueFill, pipelines, addresses }: GraphComponent): string {
-  const amount = finding?.share == null ? "" : `${shareText(finding.share)} `;
+  const subject = finding?.kind !== "missing" ? "" : finding.verdict === "losing" ? "data is " : "data may be ";
+  const amount = finding?.share == null ? subject : `${shareText(finding.share)} `;
   return [
     ...(edit === null ? [] : [edit]),
     ...(finding === null

@@ -10,7 +10,7 @@ import { mapFleets, type MapFleet } from "./flow-map.ts";
 import { measureSamples } from "./measures.ts";
 import { structureOf } from "./structure.ts";
 import { answerAfter } from "./answer.ts";
-import { currentCheck, fleetAnswer, isDown, isOutdated } from "./live.ts";
+import { currentCheck, fleetAnswer, isDown, isOutdated, startOfTrouble } from "./live.ts";
 import { NO_AMOUNTS } from "../data-flow/finding.ts";
 import { troubleSince } from "../data-flow/rules/reports.ts";
 
@@ -164,6 +164,10 @@ describe("the gate's result", () => {
   const half = [sample({ filter: 3_000 })];
   const policy = freezeFlowPolicy(rolloutPolicySpec.parse({ dataFlow: {} }).dataFlow ?? expect.fail());
 
+  test("began with its finding, although the trouble comes and goes", () => {
+    const check = result({ fromMs: 10, findings: [{ ...fell, sinceMs: 20 }] }).results[0]?.check;
+    expect([90, 15, 5, undefined].map((seenMs) => startOfTrouble(seenMs, check))).toEqual([20, 15, 10, 20]);
+  });
   test("names its rollout, unless the gate blames the backend", () => {
     const states = ["regressed", "backend"] as const;
     expect(states.map((state) => draw(["filter"], half, result({ state })).answer.rollout)).toEqual([7, undefined]);

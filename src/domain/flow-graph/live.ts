@@ -61,6 +61,12 @@ export function currentCheck(
   return { ...check, state: "unconfirmed", cause: undefined };
 }
 
+/** `seenMs` is the start of the latest burst. What a check has found began by its finding, and not before its change. */
+export function startOfTrouble(seenMs: number | undefined, check: FlowCheck | undefined): number {
+  const foundMs = check?.findings?.find(isStop)?.sinceMs;
+  return Math.max(Math.min(seenMs ?? foundMs ?? 0, foundMs ?? Infinity), check?.fromMs ?? 0);
+}
+
 /** `changedAt`: when the server last saw the collector's state change, such as by a disconnection. */
 export type Presence = {
   isConnected: boolean;

@@ -1,10 +1,11 @@
 /** The flow graphs of a fleet or a host, from the latest reports. */
 import type { FleetFlowGraphs, FlowAnswer, FlowGraph } from "../../domain/api-schemas/flow-graph.ts";
+import type { FlowCheck } from "../../domain/data-flow/gate/flow-check.ts";
 import type { FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
 import { HISTORY_SAMPLES } from "../../domain/data-flow/summary.ts";
 import { answerOf, byVerdict, isTrouble } from "../../domain/flow-graph/answer.ts";
 import { drawFlow } from "../../domain/flow-graph/draw.ts";
-import { chooseExample, currentCheck, fleetAnswer, isDown } from "../../domain/flow-graph/live.ts";
+import { chooseExample, currentCheck, fleetAnswer, isDown, startOfTrouble } from "../../domain/flow-graph/live.ts";
 import { measureSamples } from "../../domain/flow-graph/measures.ts";
 import { withAddressesOf } from "../../domain/flow-graph/structure.ts";
 import { troubleSince } from "../../domain/data-flow/rules/reports.ts";
@@ -80,17 +81,16 @@ export async function drawHosts(
     down: reporting.flatMap((it) => (it.isDown ? it.hostName : [])).toSorted(),
     period: "in the last minute",
   });
-  const answer = await withStart(pool, graph, results[0]?.check.fromMs ?? 0, example.isDown);
+  const answer = await withStart(pool, graph, results[0]?.check, example.isDown);
   const isLeft = answer.rollout !== undefined && results[0]?.isRunning === false;
   const left = `${answer.message}; ${example.hostName} keeps the change of rollout ${answer.rollout}, which has ended`;
   return { ...graph, answer: isLeft ? { ...answer, message: left } : answer };
 }
 
-/** What the gate attributes to a change begins with that change at the earliest. */
 async function withStart(
   pool: Pool,
   { answer, components, example }: FlowGraph,
-  changedMs: number,
+  check: FlowCheck | undefined,
   isExampleDown: boolean,
 ): Promise<FlowAnswer> {
   if (!isTrouble(answer)) return answer;
@@ -98,7 +98,7 @@ async function withStart(
   const samples = (await readFlowSamples(pool, [example.uid], 0)).get(example.uid) ?? [];
   const seen = site && troubleSince(samples, site);
   const silentMs = isExampleDown && site === undefined ? samples.at(-1)?.atMs : undefined;
-  const ms = Math.max(seen?.ms ?? silentMs ?? 0, answer.rollout === undefined ? 0 : changedMs);
+  const ms = startOfTrouble(seen?.ms ?? silentMs, answer.rollout === undefined ? undefined : check);
   if (ms === 0) return answer;
   const mayBeOlder = seen?.ms === ms && seen.isFirst && samples.length >= HISTORY_SAMPLES;
   return { ...answer, since: new Date(ms).toISOString(), ...(mayBeOlder && { mayBeOlder }) };

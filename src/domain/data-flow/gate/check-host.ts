@@ -49,6 +49,8 @@ export type Checked = {
   after: Figures | null;
   /** The time of the latest report in `after`. */
   afterMs: number | null;
+  /** The time that `after` covers at most. */
+  shownMs: number;
   /** The host and its comparison hosts should report often. */
   isWatched: boolean;
   /** When the host's next report is due. */
@@ -119,15 +121,17 @@ function hostSceneOf(facts: HostFacts, started: FlowCheck, ledger: Ledger): Host
 }
 
 /** The figures are those of the deciding window. A host that goes idle keeps its earlier counts for the forecasts. */
-function withFigures(check: FlowCheck, host: HostScene): Pick<Checked, "check" | "after" | "afterMs"> {
+function withFigures(check: FlowCheck, host: HostScene): Pick<Checked, "check" | "after" | "afterMs" | "shownMs"> {
   const { policy, baseline, change, ledger } = host;
   const windowMs = check.findings?.find((it) => isTrouble(it) && it.test !== "sum")?.forMs || undefined;
-  const shown = periodsOf(ledger.samples, windowMs ?? lookbackMs(policy, baseline, change), 1).flat();
+  const shownMs = windowMs ?? lookbackMs(policy, baseline, change);
+  const shown = periodsOf(ledger.samples, shownMs, 1).flat();
   const counts = [...countForecasts(host, shown), ...(check.forecasts ?? [])];
   const forecasts = counts.filter((it) => counts.find((other) => isSameStream(it, other)) === it);
   const verdictWindow = windowMs !== undefined && hasResult(check) ? addSamples(undefined, shown) : undefined;
   return {
     check: { ...check, verdictWindow, ...(forecasts.length > 0 && { forecasts }) },
+    shownMs,
     after: figuresOf(shown),
     afterMs: shown.at(-1)?.atMs ?? null,
   };
