@@ -1,12 +1,11 @@
 /** The facts about an agent, each with its reason: kind, fleet, configuration, version, offer, attempt and updater. */
-import { silenceText } from "../../domain/data-flow/describe/delivery.ts";
+import { silenceText, stallText } from "../../domain/data-flow/describe/delivery.ts";
 import { SEE_HOST_LOG } from "../../domain/agents/agent-error.ts";
 import { readRestarts, type CollectorRestarts } from "../../domain/agents/collector-restarts.ts";
 import { configState, type ConfigState } from "../../domain/agents/config-state.ts";
 import { evaluateHealth, type HealthVerdict } from "../../domain/agents/evaluate-health.ts";
 import { namesText } from "../../domain/explain/explain-host.ts";
 import { refusalText, unresponsiveText } from "../../domain/explain/explain-outage.ts";
-import { stallText } from "../../domain/data-flow/describe/delivery.ts";
 import { instantText } from "../../domain/explain/explain-time.ts";
 import { decodeReport } from "../../domain/data-flow/wire.ts";
 import { formatTime } from "../../domain/format-time.ts";

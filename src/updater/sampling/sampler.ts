@@ -88,9 +88,10 @@ export class Sampler {
       );
       const [tapped] = choices;
       if (tapped === undefined) return answer(refused("the collector has no pipeline with a receiver"));
-      const reason = whyNoReload(parseConfig(config), await this.deps.launch());
+      const parsed = parseConfig(config);
+      const reason = whyNoReload(parsed, await this.deps.launch());
       if (reason !== undefined) return answer(refused(reason));
-      const costs = reloadCosts(parseConfig(config)).slice(0, SAMPLE_LIMITS.costs);
+      const costs = reloadCosts(parsed).slice(0, SAMPLE_LIMITS.costs);
       if (it.warn === true && costs.length > 0)
         return answer({ kind: "sample", costs, retryAfterSeconds: WARNING_SECONDS });
       listener.isPaused = tapped.behind.some((one) => one !== null);

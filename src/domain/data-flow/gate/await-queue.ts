@@ -38,7 +38,7 @@ export function exemptionsOf(changes: readonly FlowChange[]): Exemptions {
 /** A queue on disk that a change abandons. */
 export type Stranded = { signal: Signal; id: string };
 
-/** Without the gate, nobody could confirm the removal of an exporter whose backend is gone. */
+/** Without the gate, no user could confirm the removal of an exporter whose backend is gone. */
 export function strandedBy(changes: readonly FlowChange[], isGated: boolean): Stranded[] {
   const all = changes
     .flatMap((it) => it.abandoned ?? [])

@@ -32,7 +32,7 @@ export type Allowance = {
   /**
    * `delivery` and `growth` concern exporters; `rate` and `surge`, receivers. `forecast`: an exporter may miss its
    * forecast. `senders`: the port `component` may be closed to its senders. `queue` and `offsets`: an exporter or a
-   * receiver may abandon its stored state. `complaints`: the component may go on complaining.
+   * receiver may abandon its stored state. `complaints`: the component's warnings and errors are accepted.
    */
   of: "delivery" | "growth" | "rate" | "surge" | "forecast" | "memory" | "senders" | "queue" | "offsets" | "complaints";
   signal: Signal | null;

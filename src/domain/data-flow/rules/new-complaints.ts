@@ -19,7 +19,7 @@ const SURGE = 5;
 /** With this many complaints, the log's sampler and the report's limit hide some, so only their sum is compared. */
 const CROWD = 10;
 
-/** A failure further down a pipeline is logged again by each component that it passes on its way back. */
+/** A failure further down a pipeline is logged again by each component before it. */
 function isExplained({ kind, id }: Named, { receivers, exporters }: FlowSample): boolean {
   const failing = exporters.filter((it) => ["failing", "stalled"].includes(queueState(it)));
   const refusing = receivers.filter((it) => it.refused > 0);
