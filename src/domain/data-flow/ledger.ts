@@ -2,6 +2,7 @@
 import { isLocalExporter, readsLines } from "./components.ts";
 import { addOffered, type Offered } from "./offered.ts";
 import { fillOf, type Queue } from "./queue.ts";
+import { addServices } from "./services/counts.ts";
 import { collectorStartMs, FLOW_TIMING, type FlowSample, type Signal } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 
@@ -138,6 +139,7 @@ export function addSamples(sum: FlowSample | undefined, samples: readonly FlowSa
   return {
     ...last,
     complaints: undefined,
+    services: addServices(all.map((it) => it.services)),
     ...(all.some((it) => it.offered !== undefined) && {
       offered: addOffered(all.map((it) => (it === sum ? (it.offered ?? {}) : offeredIn(it)))),
     }),

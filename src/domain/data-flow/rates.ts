@@ -1,5 +1,6 @@
 /** Rates per second, of one host's samples or of a fleet's. */
 import { addUp } from "./ledger.ts";
+import { addServices } from "./services/counts.ts";
 import {
   FLOW_TIMING,
   perSecond,
@@ -112,6 +113,7 @@ export function joinRecent(samples: readonly FlowSample[], atLeastMs: number): F
   return {
     ...last,
     windowMs,
+    services: addServices(taken.map((it) => it.services)),
     receivers: total(
       taken.flatMap((it) => it.receivers),
       ["accepted", "refused"],

@@ -4,6 +4,7 @@
  */
 import type { Complaints } from "./complaints.ts";
 import type { Offered } from "./offered.ts";
+import type { ServiceCounts } from "./services/counts.ts";
 
 export const SIGNALS = ["traces", "metrics", "logs"] as const;
 export type Signal = (typeof SIGNALS)[number];
@@ -62,6 +63,8 @@ export type FlowSummary = {
   offered?: Offered;
   /** Absent with an updater before 0.6.0, and in a sum of windows. */
   complaints?: Complaints | undefined;
+  /** Present whenever the collector's configuration counts by service, also if no count has arrived. */
+  services?: ServiceCounts | undefined;
 };
 
 export const UNAVAILABLE_REASONS = ["disabled", "not_local", "unreachable", "too_large", "unreadable"] as const;

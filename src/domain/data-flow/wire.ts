@@ -13,6 +13,7 @@ import {
 } from "./summary.ts";
 import { COMPLAINING_KINDS, COMPLAINT_LIMITS, COMPLAINT_TYPES, type Complaint, type Complaints } from "./complaints.ts";
 import { decodeOffered, encodeOffered } from "./offered-wire.ts";
+import { decodeServices, encodeServices } from "./services/wire.ts";
 
 export const FLOW_LIMITS = {
   /** Pairs of component and signal in one report. */
@@ -22,18 +23,24 @@ export const FLOW_LIMITS = {
   /** Exporters with an error in one report. */
   errors: 20,
   reportChars: 32 * 1024,
+  /** The counts by service come on top. */
+  serviceChars: 96 * 1024,
   minWindowMs: 100,
   maxWindowMs: 600_000,
   minEveryMs: 1_000,
   maxWatchMs: 900_000,
 } as const;
 
+const SERVICES_KEY = ',"services":';
+
 /** Leaves out the errors, and then the bytes, the complaints and what was offered, if they would make the report too large. */
 export function encodeReport(report: FlowReport): string {
   if ("unavailable" in report) return JSON.stringify({ unavailable: report.unavailable });
   let text = encodeSummary(report, 4);
   for (const optional of [2, 1]) if (text.length > FLOW_LIMITS.reportChars) text = encodeSummary(report, optional);
-  return text;
+  if (report.services === undefined) return text;
+  const services = JSON.stringify(encodeServices(report.services));
+  return `${text.slice(0, -1)}${SERVICES_KEY}${services.length > FLOW_LIMITS.serviceChars ? "[]" : services}}`;
 }
 
 /** `optional`: how many of each exporter's optional values to include. */
@@ -79,7 +86,8 @@ type Mask = (error: string) => string;
 
 /** Undefined if the text is not a valid report within the limits. A report from a host needs a `mask` for its errors. */
 export function decodeReport(text: string, mask: Mask = (error) => error): FlowReport | undefined {
-  const json = text.length > FLOW_LIMITS.reportChars ? undefined : parseObject(text);
+  const more = text.includes(SERVICES_KEY) ? SERVICES_KEY.length + FLOW_LIMITS.serviceChars : 0;
+  const json = text.length > FLOW_LIMITS.reportChars + more ? undefined : parseObject(text);
   if (json === undefined) return undefined;
   const { unavailable, run, uptimeMs, windowMs, memoryBytes = null, restarts } = json;
   // A newer updater may know more reasons.
@@ -92,7 +100,9 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
   const components = decodeComponents(json, mask);
   const offered = Array.isArray(json["offered"]) ? { offered: decodeOffered(json["offered"]) } : {};
   const complaints = Array.isArray(json["complaints"]) ? decodeComplaints(json["complaints"], mask) : {};
-  return components && { run, uptimeMs, windowMs, memoryBytes, restarts, ...components, ...offered, ...complaints };
+  const services = Array.isArray(json["services"]) ? { services: decodeServices(json["services"], isComponentId) } : {};
+  const optional = { ...offered, ...complaints, ...services };
+  return components && { run, uptimeMs, windowMs, memoryBytes, restarts, ...components, ...optional };
 }
 
 /** Complaints are optional evidence, so an invalid row is left out and the report still counts. */
