@@ -1,9 +1,13 @@
-/** Reads the pipelines, components and settings of a parsed configuration. Malformed parts are ignored. */
+/**
+ * Reads the pipelines, components and settings of a parsed configuration. Malformed parts are ignored, and so are the
+ * components that count by service.
+ */
 import { COMPONENT_SECTIONS, type ComponentSection } from "./catalog/catalog.ts";
 import { parseId } from "./id.ts";
 import { isMap } from "../agents/config-compare.ts";
 import { parseDuration } from "../gitops/duration.ts";
 import { valueAt } from "../value-at.ts";
+import { isCounting } from "./counting.ts";
 
 type Role = "receivers" | "processors" | "exporters";
 /** A connector is listed among the exporters of one pipeline and the receivers of another. */
@@ -15,7 +19,8 @@ export type Component = { section: ComponentSection; id: string };
 export const listAt = (data: unknown, ...path: string[]): unknown[] => [valueAt(data, path) ?? []].flat();
 export const textsAt = (data: unknown, ...path: string[]): string[] =>
   listAt(data, ...path).filter((item) => typeof item === "string");
-const entriesOf = (value: unknown): [string, unknown][] => (isMap(value) ? Object.entries(value) : []);
+const entriesOf = (value: unknown): [string, unknown][] =>
+  isMap(value) ? Object.entries(value).filter(([id]) => !isCounting(id)) : [];
 
 /** `path` has dots, as in the catalog. */
 export const settingAt = (settings: unknown, path: string | undefined): unknown =>
@@ -32,7 +37,7 @@ export function durationAt(settings: unknown, path: string | undefined): number 
 export const writtenPipelines = (config: unknown): unknown => valueAt(config, ["service", "pipelines"]);
 
 export function pipelineOf(id: string, lists: unknown): Pipeline {
-  const ids = (role: Role): string[] => [...new Set(textsAt(lists, role))];
+  const ids = (role: Role): string[] => [...new Set(textsAt(lists, role))].filter((it) => !isCounting(it));
   const signal = parseId(id).type;
   return { id, signal, receivers: ids("receivers"), processors: ids("processors"), exporters: ids("exporters") };
 }

@@ -5,6 +5,7 @@ import { COMPLAINING_KINDS, type Complaint } from "./complaints.ts";
 import { ERROR_PATTERN } from "./error-log.ts";
 import { recordIn } from "./log-record.ts";
 import { isComponentId } from "./wire.ts";
+import { isCounting } from "../collector/counting.ts";
 
 /** `text` is not masked. `file` is set for the type `denied`, whose `count` is 0 if the file has been opened. */
 export type LoggedComplaint = Omit<Complaint, "error"> & { atMs: number; text: string; file?: string };
@@ -32,8 +33,9 @@ export function complaintIn(line: string): LoggedComplaint | undefined {
   const { atMs, level, msg, fields } = record;
   const id = fields["otelcol.component.id"];
   const kind = COMPLAINING_KINDS.find((it) => it === textOf(fields["otelcol.component.kind"]).toLowerCase());
-  // The supervisor and the updater add these components themselves.
-  if (kind === undefined || !isComponentId(id) || isTap(id) || typeOf(id) === "opamp") return undefined;
+  // The server, the supervisor and the updater add these components themselves.
+  if (kind === undefined || !isComponentId(id) || isTap(id) || isCounting(id) || typeOf(id) === "opamp")
+    return undefined;
   const error = textOf(fields["error"] ?? fields["err"] ?? fields["stderr"]);
   const denied = msg.startsWith(NOT_OPENED) ? DENIED.exec(error) : null;
   const file = OPENED.test(msg) ? textOf(fields["path"]) : denied?.[1];

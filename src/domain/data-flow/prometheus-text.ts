@@ -7,6 +7,7 @@ import { SIGNALS, type Signal, type UnavailableReason, isCount } from "./summary
 import { FLOW_LIMITS } from "./wire.ts";
 import { isStatus, type Offered } from "./offered.ts";
 import { isTap } from "../sampling/limits.ts";
+import { isCounting } from "../collector/counting.ts";
 
 /** Only series of the metrics below count toward this limit. All others are skipped without parsing. */
 const MAX_SERIES = 10_000;
@@ -123,7 +124,8 @@ function failuresIn(text: string, components: ReadonlyMap<string, Counts>): Comp
       const kind = COMPLAINING_KINDS.find((it) => labels.get(it)) ?? "collector";
       const id = printable(labels.get(kind) || kind);
       const isFailure = key !== STATSD_LINES || labels.get("parse_success") === "false";
-      if (isFailure && isCount(count) && count > 0 && !isTap(id)) found.push({ kind, id, type: "counter", key, count });
+      if (isFailure && isCount(count) && count > 0 && !isAdded(id))
+        found.push({ kind, id, type: "counter", key, count });
     }
   }
   return addComplaints(found).map((it) => {
@@ -182,12 +184,14 @@ function add(components: Map<string, Counts>, metric: Metric, labelText: string,
   const labeled = labels.get("data_type") ?? labels.get("otel_signal") ?? labels.get('"otel.signal"');
   const signal = metric.signal ?? SIGNALS.find((known) => known === labeled);
   const id = printable(labels.get(kind) ?? "");
-  if (signal === undefined || id === "" || isTap(id)) return;
+  if (signal === undefined || id === "" || isAdded(id)) return;
   const key = `${kind} ${signal} ${id}`;
   const counts = components.get(key) ?? { kind, id, signal };
   counts[field] = (counts[field] ?? 0) + value;
   components.set(key, counts);
 }
+
+const isAdded = (id: string): boolean => isTap(id) || isCounting(id);
 
 const printable = (label: string): string =>
   label
