@@ -52,6 +52,10 @@ export const ROLLOUTS = {
     cause: "The rollout's state does not allow this control.",
     advice: "`myrctl rollouts show FLEET/N` lists what is possible.",
   },
+  service_loss_not_accepted: {
+    cause: "The change loses a service that the request does not name.",
+    advice: "Fix the change, or [accept the loss](../guides/services.md#accept-a-loss).",
+  },
   control_unanswered: {
     cause: "No worker is running, or Temporal is down.",
     advice: "Check both and repeat. `pause` and `abort` work without them.",

@@ -285,6 +285,12 @@ export const ERRORS = {
     tell: "caller",
     says: (d: { control: string; because: string }) => `${d.control} is not possible: ${d.because}`,
   },
+  service_loss_not_accepted: {
+    status: 409,
+    handling: "halt",
+    tell: "caller",
+    says: (d: { because: string }) => `resume is refused: ${d.because}`,
+  },
   control_unanswered: {
     status: 503,
     handling: "retry",

@@ -83,7 +83,7 @@ export function handleControls(workflow: Controlled, features?: Features): void 
 
 /** A signal has no response, so the activity audits an invalid one as refused. */
 async function bySignal(workflow: Controlled, control: Control, sent: unknown, key: string): Promise<void> {
-  const { by, wave, reason, extraKeys, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, acceptLoss, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     ...workflow.ref,
     control,
@@ -94,6 +94,7 @@ async function bySignal(workflow: Controlled, control: Control, sent: unknown, k
     via: "signal",
     wave,
     reason,
+    acceptLoss,
     extraKeys,
     unreadable,
   };
@@ -103,7 +104,7 @@ async function bySignal(workflow: Controlled, control: Control, sent: unknown, k
 
 /** The activity reads the caller from the stored request, because the sender of an update is not authenticated. */
 async function byUpdate(workflow: Controlled, control: Control, sent: unknown): Promise<ControlAnswer> {
-  const { by, wave, reason, request, extraKeys, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, request, acceptLoss, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     ...workflow.ref,
     control,
@@ -114,6 +115,7 @@ async function byUpdate(workflow: Controlled, control: Control, sent: unknown): 
     via: "update",
     wave,
     reason,
+    acceptLoss,
     extraKeys,
     unreadable,
     request,

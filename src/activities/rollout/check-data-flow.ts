@@ -3,7 +3,7 @@ import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { hadTraffic } from "../../domain/data-flow/gate/baseline.ts";
 import { checkHost, type HostFacts } from "../../domain/data-flow/gate/check-host.ts";
 import { lookbackMs, watchEveryMs } from "../../domain/data-flow/gate/timing.ts";
-import { type ComparisonSamples } from "../../domain/data-flow/gate/comparison-hosts.ts";
+import type { ComparisonSamples } from "../../domain/data-flow/gate/comparison-hosts.ts";
 import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { figuresOf } from "../../domain/data-flow/gate/figures.ts";
 import { checkNextHosts, type Reports } from "../../domain/data-flow/gate/next-hosts.ts";
@@ -34,6 +34,8 @@ import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "./prepare-flow-checks.ts";
 import { watchHosts } from "./start-flow-checks.ts";
+import { serviceKey, type ServiceResult } from "../../domain/data-flow/services/result.ts";
+import { readDeliveredServices, writeDeliveredServices, type Delivery } from "../../store/data-flow/flow-services.ts";
 
 export type FlowPass = {
   /** Hosts whose attempt must be evaluated again. */
@@ -104,6 +106,7 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
   let shortestMs = Infinity;
   const untested = (await readStreams(db, scope.row)).flatMap(({ key, isTested }) => (isTested ? [] : key));
   const linked: string[] = [];
+  const delivered = await readDeliveredServices(db, scope.row, [...new Set(prepared.flatMap(serviceKeysOf))]);
   for (const [forMs, group] of groups) {
     const hosts = group.flatMap((it) => [it.from.host, ...linkedHostsOf(it, nowMs)]);
     const reports = await readFlowSamples(db, hosts, nowMs - forMs);
@@ -111,6 +114,7 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
       const facts = {
         ...factsOf(it, reports, scope),
         untested,
+        proved: new Set(serviceKeysOf(it).filter((key) => (delivered.get(key) ?? it.from.host) !== it.from.host)),
         comparisonHosts: comparisonHostsFor(it.from.host, comparisonHosts),
       };
       const { isWatched, nextMs, shownMs, ...result } = checkHost({ ...facts, check: checkNextHosts(facts, reports) });
@@ -127,6 +131,16 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
       batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));
   return batch;
 }
+
+const serviceKeysOf = ({ baseline }: Prepared): string[] =>
+  baseline.services?.groups.flatMap(({ signal, services }) =>
+    services.map(({ name }) => serviceKey({ signal, name })),
+  ) ?? [];
+
+const servicesOf = (results: readonly CheckResult[], fits: (it: ServiceResult) => boolean): Delivery[] =>
+  results.flatMap(
+    ({ from: { host }, check }) => check.services?.filter(fits).map((it) => ({ host, key: serviceKey(it) })) ?? [],
+  );
 
 function factsOf(it: Prepared, reports: Reports, scope: Scope): Omit<HostFacts, "comparisonHosts"> {
   const [{ from, baseline, change }, { row, policy, nowMs }, { accepted }] = [it, scope, it.from.check];
@@ -218,6 +232,12 @@ async function write(
       changed.push(...(await writeChecks(tx, row, results, now)));
       await writeComparisonFigures(tx, row, figures);
       hasTested = await markTested(tx, row, [...new Set(sound.flatMap(({ check }) => check.delivered ?? []))]);
+      await writeDeliveredServices(
+        tx,
+        row,
+        servicesOf(sound, (it) => it.state === "delivered"),
+        servicesOf(results, (it) => it.basis !== undefined),
+      );
       const regressed = results.filter(({ check, nextMs }) => check.state === "regressed" && nextMs !== null);
       if (row.ending === null)
         changed.push(

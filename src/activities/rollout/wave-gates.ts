@@ -18,6 +18,8 @@ import { readOpenLosses, readUnanswered } from "../../store/data-flow/flow-losse
 import { decideOnLosses, decideOnUnanswered } from "../../domain/data-flow/gate/losses.ts";
 import type { FlowCause } from "../../domain/rollout/holds.ts";
 import { countByPhase } from "../../store/rollout/counts.ts";
+import { decideOnServices } from "../../domain/data-flow/services/impact.ts";
+import { readLosingHosts } from "../../store/data-flow/flow-services.ts";
 
 export type GateContext = {
   row: RolloutRow;
@@ -92,8 +94,13 @@ async function readFlowGate(db: Db, { row, wave, working, now }: GateContext): P
   if (policy === undefined) return { is: "pass" };
   const doubts = await readDoubts(db, row);
   const unanswered = policy.returnAfterMs === undefined ? undefined : await readUnanswered(db, row);
+  // The threshold's hold names a reverted host already, and its resume needs the services' names too.
+  const losing = (await readLosingHosts(db, row)).find(
+    (it) => !it.isRegressed || (!it.isReverting && row.holds.threshold === undefined),
+  );
   const standing = strictest([
     decideOnUnanswered(unanswered),
+    decideOnServices(losing),
     ...doubts.map((it) => decideOnDoubts(it, row.policy.threshold)),
   ]);
   if (standing.is === "hold") return standing;

@@ -16,11 +16,11 @@ import {
 } from "@temporalio/client";
 import { ApplicationFailure } from "@temporalio/common";
 import { failure, isFailure, type Failure } from "../../domain/errors.ts";
-import { checkControl, needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
+import { needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
 import { isStop } from "../../domain/rollout/control-order.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { audit } from "../../store/auth/audit.ts";
-import { applyControl, recallControl, type Applied } from "../../store/rollout/controls.ts";
+import { applyControl, checkCall, recallControl, type Applied } from "../../store/rollout/controls.ts";
 import { awaitFirstReturns, completeRollback } from "../../store/rollback/continue-rollback.ts";
 import type { Pool } from "../../store/database.ts";
 import { requestIdOf, writeRequest, type ControlCall } from "../../store/rollout/rollout-requests.ts";
@@ -43,6 +43,7 @@ export type ControlInput = {
   wave?: string | undefined;
   isWhole?: boolean;
   reapply?: boolean | undefined;
+  acceptLoss?: readonly string[] | undefined;
   /** When a kept stop was first sent. */
   sentMs?: number | undefined;
 };
@@ -85,7 +86,8 @@ const START_AGAIN_MS = 200;
 export function createRolloutControls(deps: ControlDeps): RolloutControls {
   return {
     canRun: () => canRun(deps),
-    control: async (fleet, n, control, { reason, wave, isWhole, reapply, sentMs }, principal, key, signIn) => {
+    control: async (fleet, n, control, input, principal, key, signIn) => {
+      const { reason, wave, isWhole, reapply, acceptLoss, sentMs } = input;
       const receivedAt = deps.now();
       const call: ControlCall = {
         fleet,
@@ -98,6 +100,7 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
         signIn,
         isWhole,
         reapply,
+        acceptLoss,
         sentMs,
         via: "api",
       };
@@ -167,14 +170,8 @@ async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promi
   const row = await readRollout(pool, fleet, n);
   if (row === undefined)
     throw await refused(pool, call, failure("not_found", { what: `rollout ${fleet}/${n}` }), now());
-  const verdict = checkControl(await readControlView(pool, row), call);
-  if (verdict.do === "refuse") {
-    const error =
-      verdict.code === "reason_required"
-        ? failure("reason_required", { action: control })
-        : failure("control_conflict", { control, because: verdict.because });
-    throw await refused(pool, call, error, now());
-  }
+  const verdict = await checkCall(pool, row, await readControlView(pool, row), call);
+  if (verdict.do === "refuse") throw await refused(pool, call, asFailure(call, verdict), now());
   if (verdict.do === "apply" && needsReason(control, row.holds) && reason.trim() === "")
     throw await refused(pool, call, failure("reason_required", { action: control }), now());
 }
@@ -261,15 +258,13 @@ async function wakeCatchUp({ client, deadlineMs = DEADLINE_MS }: ControlDeps, ca
   }
 }
 
-const asFailure = (
-  { control, fleet, n }: ControlCall,
-  { code, because }: Extract<Applied, { outcome: "refused" }>,
-): Failure =>
-  code === "not_found"
-    ? failure("not_found", { what: `rollout ${fleet}/${n}` })
-    : code === "reason_required"
-      ? failure("reason_required", { action: control })
-      : failure("control_conflict", { control, because });
+function asFailure({ control, fleet, n }: ControlCall, { code, because }: { code: unknown; because: string }): Failure {
+  if (code === "not_found") return failure(code, { what: `rollout ${fleet}/${n}` });
+  if (code === "reason_required") return failure(code, { action: control });
+  return code === "service_loss_not_accepted"
+    ? failure(code, { because })
+    : failure("control_conflict", { control, because });
+}
 
 const ask = (deps: ControlDeps, call: ControlCall): Promise<ControlAnswer> =>
   sendUpdate(deps, call, (workflow, options) => workflow.executeUpdate(controlUpdates[call.control], options));
@@ -329,12 +324,8 @@ async function sendUpdate<T>(
 
 function unanswered(call: ControlCall, error: unknown, isRecorded = false): unknown {
   const { control } = call;
-  if (error instanceof WorkflowUpdateFailedError && error.cause instanceof ApplicationFailure) {
-    const because = error.cause.message;
-    return error.cause.type === "reason_required"
-      ? failure("reason_required", { action: control })
-      : failure("control_conflict", { control, because });
-  }
+  if (error instanceof WorkflowUpdateFailedError && error.cause instanceof ApplicationFailure)
+    return asFailure(call, { code: error.cause.type, because: error.cause.message });
   const isAway =
     // The workflow was cancelled or ended while it answered.
     error instanceof WorkflowUpdateFailedError ||

@@ -43,6 +43,7 @@ import { showUnresolved } from "./show-unresolved.ts";
 import { showWindowTimes } from "./show-window.ts";
 import { isPlainReason } from "../../domain/rollout/derive-state.ts";
 import { showRolloutLoss } from "./show-queue-loss.ts";
+import { showImpact } from "./show-services.ts";
 
 export type TemporalLinks = { uiUrl?: string; uiUpstream?: string; namespace: string };
 
@@ -180,6 +181,7 @@ export async function showDetail(
     ...(await showDelivery(pool, it)),
     ...(await showRolloutLoss(pool, it)),
     ...(await showFlowGate(pool, it)),
+    ...(await showImpact(pool, it, allowances, flows)),
     window,
     ...(it.windowSkip !== null && { windowSkip: it.windowSkip }),
     promotion: it.promotion && showPromotion(it.promotion),

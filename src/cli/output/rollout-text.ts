@@ -10,6 +10,7 @@ import { analysisLines } from "./analysis-text.ts";
 import { freezeLine } from "./freeze-text.ts";
 import { windowText } from "./window-text.ts";
 import { unresolvedLines } from "./reference-text.ts";
+import { impactFields, rolloutServicesText } from "./service-text.ts";
 
 type Detail = Schemas["RolloutDetail"];
 type Group = Detail["groups"][number];
@@ -25,6 +26,7 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
       ["Next", it.next && nextText(it.next)],
       ["Action", it.todo],
       lossField(it),
+      ...impactFields(it),
       ["Paused", pauseLines(it)],
       ["Promoted", promotedText(it)],
       ["Frozen", it.freezes.flatMap((one) => [freezeLine(one), `To lift the freeze, ${one.lift}`])],
@@ -57,7 +59,9 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
     fit,
   );
   const hosts = targets === undefined ? "" : targetTable(targets, fit);
-  const parts = [waveTable, forecastText, flowText, problemsText, controlsText].map((text) => text(it, fit));
+  const parts = [waveTable, forecastText, rolloutServicesText, flowText, problemsText, controlsText].map((text) =>
+    text(it, fit),
+  );
   return sections(head, ...parts, hosts);
 }
 

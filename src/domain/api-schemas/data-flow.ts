@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { SIGNALS, UNAVAILABLE_REASONS } from "../data-flow/summary.ts";
 import { time, timeOrNull, uid } from "./common.ts";
+import { fleetServices } from "./services.ts";
 
 const rate = z.number().describe("Items per second: spans, metric points or log records.");
 const counted = { signal: z.enum(SIGNALS), hosts: z.int().describe("Hosts that contribute to this row.") };
@@ -60,5 +61,6 @@ export const fleetFlow = z.object({
     unavailable: z.int().describe("Hosts whose updater cannot read the collector's metrics."),
   }),
   rates: flowRates,
+  services: fleetServices.exactOptional(),
   truncated: z.boolean().describe("A list of components was cut to the 500 with the most hosts."),
 });

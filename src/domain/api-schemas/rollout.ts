@@ -30,6 +30,8 @@ import { rolloutPromotion } from "./promotion.ts";
 import { forecastResults, targetFlow, waveFlow } from "./rollout-flow.ts";
 import { windowShown } from "./window.ts";
 import { unresolvedReferences } from "./diagnostics.ts";
+import { rolloutServices } from "./services.ts";
+import { MAX_ACCEPTED } from "../rollout/read-control-request.ts";
 
 export const CONTROL_NAMES = [
   "approve",
@@ -216,6 +218,13 @@ export const rolloutDetail = rolloutSummary.extend({
     ),
   checksDataFlow: z.boolean().describe("True if the rollout's policy has `dataFlow`."),
   forecasts: forecastResults.exactOptional(),
+  services: rolloutServices.exactOptional(),
+  warnings: z
+    .array(z.string())
+    .exactOptional()
+    .describe(
+      "The `data_loss_trap` warnings of the processors that the change adds or edits. Present only at an approval or a loss of data.",
+    ),
   window: windowShown,
   windowSkip: hold
     .exactOptional()
@@ -344,6 +353,11 @@ export const controlBody = z
   .strictObject({
     reason: reason.optional(),
     wave: z.string().min(1).max(63).optional(),
+    acceptLoss: z
+      .array(z.string().min(1).max(1_000))
+      .max(MAX_ACCEPTED)
+      .optional()
+      .describe("For resume: the services whose loss is intended. It must have all of the rollout's `services.lost`."),
     reapply: z
       .boolean()
       .optional()

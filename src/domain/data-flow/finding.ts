@@ -21,6 +21,10 @@ export const RULE_NAMES = [
   "output_grew",
   "forecast_missed",
   "memory_grew",
+  "service_silent",
+  "service_unnamed",
+  "service_fell",
+  "service_unseen",
   "component_complains",
   "next_fleet_fails",
   "silent",
@@ -73,6 +77,8 @@ export type Details = {
   processor?: { id: string; share: number } | undefined;
   /** `isSilent`: the change adds the component, and it has moved no item. */
   complaint?: { type: Complaint["type"]; counter?: string; isSilent: boolean } | undefined;
+  /** The first `names` of `count` services. `exporter`: the others still get them. */
+  services?: { names: string[]; count: number; exporter?: string | undefined } | undefined;
   files?: { path: string; count: number } | undefined;
   /** Both are changes: -0.38 is 38% less. */
   forecast?: { expected: number; measured: number; margin: number; on: "canary" | "this host" } | undefined;
@@ -98,6 +104,9 @@ export type Finding = Amounts & {
 export const NO_AMOUNTS = { offered: 0, expected: 0, measured: 0, forMs: 0 } as const;
 
 export const isTrouble = ({ result }: Pick<Finding, "result">): boolean => result !== "proved" && result !== "unknown";
+
+export const isServiceLoss = ({ result, details }: Finding): boolean =>
+  result === "lost" && details?.services !== undefined;
 
 /** The part of what went in that did not come out. */
 export const lostShare = ({ offered, measured }: Pick<Amounts, "offered" | "measured">): number =>

@@ -78,6 +78,7 @@ function whilePaused({ kind, ending, holds }: ControlView, signs: Signs): Contro
   if (ending !== null) return ending === "rollback" ? ["resume"] : [];
   // A resume would give up data that waiting saves.
   if (holds.data_flow?.flow === "undrained" && heldBy(holds).length === 1) return [];
+  if (holds.data_flow?.flow === "service") return ["rollback"];
   if (kind === "catch_up") return ["resume"];
   const isHarmed = holds.no_evidence !== undefined && (signs.failures > 0 || holds.no_evidence.lacks === "attrition");
   if (holds.threshold !== undefined || holds.revoked !== undefined || signs.hasFailedCheck || isHarmed)

@@ -6,6 +6,8 @@ import { causeOfNoEvidence, distinctHolds, heldBy, type Holds } from "../rollout
 import { type ControlView, CONTROL_EFFECTS, type ControlName, retriesRollback } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
+import { namesText } from "../data-flow/services/impact.ts";
+import { servicesIn } from "../data-flow/services/result.ts";
 
 /** Each target is counted once, by its current attempt. */
 export type EffectFacts = {
@@ -67,9 +69,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
       holds.threshold === undefined ? "" : "Failure counts reset to zero.",
       waivesEvidence ? "The rollout continues although this wave has no healthy updated host." : "",
       holds.analysis === undefined ? "" : "Failed and inconclusive checks are overridden for this wave.",
-      drops === undefined || drops.allowances.length === 0
-        ? ""
-        : `Accepts as intended: ${drops.allowances.map(describeAllowance).join(", ")}.`,
+      ...accepting(drops?.allowances ?? []),
       drops === undefined || drops.hosts === 0 ? "" : `Retries ${plural(drops.hosts, "reverted host")}.`,
       holds.revoked === undefined || ending === "rollback"
         ? ""
@@ -112,6 +112,14 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   ],
   abort: (facts, { kind, ending }) => (ending === "rollback" ? abortRollback(facts) : abortForward(facts, kind)),
 };
+
+function accepting(allowances: readonly Allowance[]): string[] {
+  const [totals, services] = [allowances.filter(({ of }) => of !== "service"), servicesIn(allowances)];
+  return [
+    totals.length === 0 ? "" : `Accepts as intended: ${totals.map(describeAllowance).join(", ")}.`,
+    services.length === 0 ? "" : `Is refused unless you accept the loss of ${namesText(services)} by name.`,
+  ];
+}
 
 /** The holds that `resume` and `retry` clear. */
 const clearedNames = (holds: Holds): string[] =>

@@ -105,13 +105,14 @@ const LARGE_LOSS = 50;
 function compareDeclaration({
   exporter,
   receiver,
+  service,
   signal,
   drop,
   growth,
   abandonState,
   forecast,
 }: Declaration): GateChange[] {
-  const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? ""];
+  const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? `service ${service ?? ""}`];
   if (forecast === undefined) {
     const amounts = [
       drop && `a drop of ${drop}`,

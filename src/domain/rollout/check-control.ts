@@ -66,11 +66,14 @@ export type RequestedControl = {
   isWhole?: boolean | undefined;
   /** For `retry`: roll the change out again, although its rollback has failed on some hosts. */
   reapply?: boolean | undefined;
+  /** For `resume`: the services whose loss is intended. */
+  acceptLoss?: readonly string[] | undefined;
 };
+export type RefusalCode = "control_conflict" | "reason_required" | "service_loss_not_accepted";
 export type Verdict =
   | { do: "apply" }
   | { do: "nothing"; message: string }
-  | { do: "refuse"; code: "control_conflict" | "reason_required"; because: string };
+  | { do: "refuse"; code: RefusalCode; because: string };
 
 const conflict = (because: string): Verdict => ({ do: "refuse", code: "control_conflict", because });
 const nothing = (message: string): Verdict => ({ do: "nothing", message });

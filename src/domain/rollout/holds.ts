@@ -23,7 +23,7 @@ export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
 /**
  * Why a rollout has the hold `data_flow`. `loss`: a host was reverted for lost data, and no host has delivered that
  * traffic with the change. `blind`: the change touches an exporter whose counters do not show delivery.
- * `undrained`: the change abandons a queue on disk that still has data.
+ * `undrained`: the change abandons a queue on disk that still has data. `service`: a host has lost a service.
  */
 export type FlowCause =
   | "outage"
@@ -35,9 +35,12 @@ export type FlowCause =
   | "removal"
   | "undrained"
   | "unanswered"
+  | "service"
   | "loss";
 /** These holds come before a host is changed, so `resume` confirms what the change removes, and overrides no check. */
 export const asksToConfirm = (cause: FlowCause | undefined): boolean => cause === "removal" || cause === "undrained";
+/** These holds stay after the revert of their host. */
+export const isForLoss = (cause: FlowCause | undefined): boolean => cause === "loss" || cause === "service";
 /** Who did something, when and why. */
 export type Attribution = { at: string; by: string; reason: string };
 
@@ -106,7 +109,7 @@ export const withoutHold = (holds: Holds, lifted: Hold): Holds =>
 export function causeOfNoEvidence({ no_evidence, threshold, data_flow }: Holds, regressed = 0): Hold | undefined {
   const lacks = no_evidence?.lacks;
   if (threshold !== undefined && (lacks === "update" || (lacks === "health" && regressed > 0))) return "threshold";
-  return lacks === "update" && (data_flow?.flow === "unanswered" || data_flow?.flow === "loss")
+  return lacks === "update" && (data_flow?.flow === "unanswered" || isForLoss(data_flow?.flow))
     ? "data_flow"
     : undefined;
 }

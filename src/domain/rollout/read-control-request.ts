@@ -2,10 +2,13 @@
  * Parses a message to a rollout's workflow. Anyone who can reach Temporal can send one, so only short strings are read. A
  * message with anything else in a known field is refused as a whole.
  */
+import { SERVICE_LIMITS, serviceName } from "../data-flow/services/counts.ts";
+
 export type ReadRequest = {
   by?: string;
   reason?: string;
   wave?: string;
+  acceptLoss?: string[];
   /** The ID of the control request that the API stored. */
   request?: string;
   /** Names of the other fields, for the audit log. Their values may be secrets and are never read. */
@@ -24,6 +27,10 @@ const MAX_DIGITS = 4;
 export const recordedName = (name: string): string =>
   /^[\w .-]{1,40}$/.test(name) && name.replaceAll(/\D/g, "").length <= MAX_DIGITS ? name : "(hidden)";
 
+export const MAX_ACCEPTED = 10 * SERVICE_LIMITS.names;
+const isNames = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.length <= MAX_ACCEPTED && value.every((it) => typeof it === "string");
+
 /** A missing payload counts as a message without fields. Other fields are accepted: alerting systems add their own. */
 export function readControlRequest(sent: unknown): ReadRequest {
   if (sent === undefined || sent === null) return {};
@@ -36,7 +43,10 @@ export function readControlRequest(sent: unknown): ReadRequest {
     if (typeof value === "string" && value.length <= max) read[field] = value;
     else read.unreadable = `${field} must be a string of at most ${max} characters`;
   }
-  const extra = Object.keys(sent).filter((key) => !Object.hasOwn(MAX_LENGTHS, key));
+  // Anything else stays an unknown field, which accepts no loss and must not get an abort refused.
+  if ("acceptLoss" in sent && isNames(sent.acceptLoss)) read.acceptLoss = sent.acceptLoss.map(serviceName);
+  const isKnown = (key: string): boolean => Object.hasOwn(MAX_LENGTHS, key) || (key === "acceptLoss" && key in read);
+  const extra = Object.keys(sent).filter((key) => !isKnown(key));
   if (extra.length > 0) read.extraKeys = extra.slice(0, MAX_EXTRA_KEYS).map(recordedName);
   if (extra.length > MAX_EXTRA_KEYS) read.extraKeys?.push(`(${extra.length - MAX_EXTRA_KEYS} more)`);
   return read;

@@ -11,7 +11,7 @@ import {
 } from "../../domain/data-flow/gate/flow-policy.ts";
 import { declaredForecasts, hasForecast, withCanary } from "../../domain/data-flow/gate/forecasts.ts";
 import { strandAllowances } from "../../domain/data-flow/gate/stranded-queues.ts";
-import { asksToConfirm } from "../../domain/rollout/holds.ts";
+import { asksToConfirm, isForLoss } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { readCommit, readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
@@ -21,7 +21,10 @@ import { recheckAccepted } from "./flow-checks.ts";
 import { readStreams } from "./flow-streams.ts";
 import { readForecastCounts, readUsedDeclarations, withConfiguration } from "./forecasts.ts";
 import { readOpenHosts } from "./stranded-queues.ts";
-import { acceptLossesOf, IS_UNANSWERED } from "./flow-losses.ts";
+import { acceptLossesOf, IS_UNANSWERED, readOpenLosses } from "./flow-losses.ts";
+import { carriedOver } from "../../domain/data-flow/gate/accepted.ts";
+import { readLosingHosts } from "./flow-services.ts";
+import { firstNumberOf } from "../rollout/rollout-name.ts";
 
 /** `hosts`: the hosts that were reverted because of these drops. */
 export type Drops = { allowances: Allowance[]; hosts: string[] };
@@ -40,12 +43,14 @@ export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
     `select c.host, c.state, c.status->'allowances' as allowances from flow_checks c join targets t using (fleet, n, host) ${ITS_ATTEMPT}
       where c.fleet = $1 and c.n = $2 and (${IS_UNANSWERED} and a.finished_at is not null or c.status->'allowances' <> '[]'
         and ($3 and c.state = 'regressed' and a.finished_at is not null or $4 and c.state = 'unconfirmed' and c.due_at is not null))`,
-    [fleet, n, isStopped, isHeld],
+    [fleet, n, isStopped || isForLoss(holds.data_flow?.flow), isHeld],
   );
   const pending = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
   const removals = pending.filter(({ of }) => of !== "queue" || isRemoval);
+  const losses = holds.data_flow?.flow === "loss" ? await readOpenLosses(db, row, "all") : [];
+  const measured = [...rows, ...losses, ...(await readLosingHosts(db, row))].flatMap((it) => it.allowances ?? []);
   return {
-    allowances: largest([...queues, ...removals, ...rows.flatMap((it) => it.allowances)]),
+    allowances: largest([...queues, ...removals, ...measured]),
     hosts: rows.flatMap(({ host, state }) => (state === "regressed" ? host : [])),
   };
 }
@@ -73,14 +78,26 @@ export async function acceptDrops(tx: Db, row: RolloutRow, by: string, now: Date
 
 /** Turns the policy's unused declarations into allowances and forecasts. */
 export async function applyDeclarations(tx: Db, row: RolloutRow, policy = row.policy.dataFlow): Promise<void> {
-  if (policy === undefined || (policy === row.policy.dataFlow && policy.declared === undefined)) return;
+  if (policy === undefined) return;
+  const carried = carriedOver(await readSupersededAllowances(tx, row));
+  if (policy === row.policy.dataFlow && policy.declared === undefined && carried.length === 0) return;
   const used = await readUsedDeclarations(tx, row.fleet, row.n);
   // A catch-up takes the allowances of the rollouts that each host has missed.
   const declared = row.kind === "catch_up" ? [] : declaredAllowances(policy, row.fleet, used);
   const forecasts = row.kind === "catch_up" ? [] : declaredForecasts(policy, row.fleet, used);
   const counts = forecasts.length === 0 ? [] : await readForecastCounts(tx, row);
   const own = forecasts.length === 0 ? policy : { ...policy, forecasts: forecasts.map((it) => withCanary(it, counts)) };
-  await setFlowPolicy(tx, row, own, [...(row.policy.dataFlow?.allowances ?? []), ...declared]);
+  await setFlowPolicy(tx, row, own, [...(row.policy.dataFlow?.allowances ?? []), ...declared, ...carried]);
+}
+
+/** The allowances of the superseded rollouts that come directly before this one. */
+async function readSupersededAllowances(db: Db, { fleet, n }: RolloutRow): Promise<Allowance[]> {
+  const { rows } = await db.query<{ allowances: Allowance[] | null }>(
+    `select policy->'dataFlow'->'allowances' as allowances from rollouts where fleet = $1 and n < $2 and n >= ${firstNumberOf("$1")}
+        and n > (select coalesce(max(n), 0) from rollouts where fleet = $1 and n < $2 and ending is distinct from 'supersede')`,
+    [fleet, n],
+  );
+  return rows.flatMap((it) => it.allowances ?? []);
 }
 
 /**

@@ -8,13 +8,16 @@ import type { RolloutRow } from "../rollout/rollouts.ts";
 import { nextCheckMs } from "./flow-checks.ts";
 import { readDoubts } from "./wave-flow.ts";
 import { firstNumberOf } from "../rollout/rollout-name.ts";
+import { decideOnServices } from "../../domain/data-flow/services/impact.ts";
+import { readLosingHosts } from "./flow-services.ts";
 
 /** Any host in doubt holds a catch-up, because hosts that passed earlier are no evidence for it. */
 export async function readCatchUpFlowGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
   if (row.policy.dataFlow === undefined || (await nextCheckMs(db, row)) === null) return { is: "pass" };
   const doubts = await readDoubts(db, row);
   const verdicts = doubts.map((it) => decideOnDoubts({ ...it, hasPassed: false }, row.policy.threshold));
-  return strictest([...verdicts, { is: "wait", untilMs: null }]);
+  const losing = doubts.length === 0 ? undefined : (await readLosingHosts(db, row)).find((it) => !it.isRegressed);
+  return strictest([decideOnServices(losing), ...verdicts, { is: "wait", untilMs: null }]);
 }
 
 /**

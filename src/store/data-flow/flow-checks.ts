@@ -17,6 +17,7 @@ import { hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import { toArray } from "./figure-arrays.ts";
 import { recordLosses } from "./flow-losses.ts";
+import { lossesOf } from "../../domain/data-flow/gate/losses.ts";
 
 /** SQL that joins check `f` to its target's current attempt `a`. */
 export const CURRENT_ATTEMPT = `cross join lateral (select * from attempts
@@ -195,9 +196,9 @@ export async function writeChecks(
     [fleet, n, jsonb(records)],
   );
   const written = new Set(rows.map(({ host }) => host));
-  const losses = results.flatMap(({ from, check: { state, says, stream = "" } }) =>
-    state === "regressed" && from.check.state !== state && written.has(from.host)
-      ? { host: from.host, stream, says }
+  const losses = results.flatMap(({ from, check }) =>
+    check.state === "regressed" && from.check.state !== check.state && written.has(from.host)
+      ? lossesOf(check).map((it) => ({ ...it, host: from.host }))
       : [],
   );
   await recordLosses(tx, { fleet, n }, losses, now);

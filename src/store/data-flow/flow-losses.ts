@@ -4,8 +4,10 @@ import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
+import { isServiceKey } from "../../domain/data-flow/services/result.ts";
+import { readDeliveredServices } from "./flow-services.ts";
 
-export type NewLoss = Pick<Loss, "stream" | "says"> & { host: string };
+export type NewLoss = Pick<Loss, "stream" | "says" | "allowances"> & { host: string };
 
 /** Keeps the first loss of each stream. A catch-up has none, because it applies a state that is already good. */
 export async function recordLosses(
@@ -16,9 +18,9 @@ export async function recordLosses(
 ): Promise<void> {
   if (n === 0 || losses.length === 0) return;
   await tx.query(
-    `insert into flow_losses (fleet, n, stream, host_name, says, at)
-     select $1, $2, x.stream, (select host_name from targets where (fleet, n, host) = ($1, $2, x.host)), x.says, $4
-       from jsonb_to_recordset($3) as x(host uuid, stream text, says text) on conflict do nothing`,
+    `insert into flow_losses (fleet, n, stream, host_name, says, at, allowances)
+     select $1, $2, x.stream, (select host_name from targets where (fleet, n, host) = ($1, $2, x.host)), x.says, $4, x.allowances
+       from jsonb_to_recordset($3) as x(host uuid, stream text, says text, allowances jsonb) on conflict do nothing`,
     [fleet, n, jsonb(losses), now],
   );
 }
@@ -26,7 +28,7 @@ export async function recordLosses(
 /** The losses that no host of the rollout has refuted. `which`: `own` leaves out the carried ones. */
 export async function readOpenLosses(db: Db, { fleet, n }: RolloutName, which: "own" | "all"): Promise<Loss[]> {
   const { rows } = await db.query<{ own: Loss[]; carried: Loss[]; policy: FlowPolicy | null }>(
-    `select to_json(array(select jsonb_build_object('stream', stream, 'hostName', host_name, 'says', says, 'at', at)
+    `select to_json(array(select jsonb_build_object('stream', stream, 'hostName', host_name, 'says', says, 'at', at, 'allowances', coalesce(allowances, '[]'))
           from flow_losses where fleet = $1 and n = $2 order by stream)) as own,
         jsonb_path_query_array(earlier_stops, '$[*] ? (@.isCarried == true).losses[*]') as carried,
             policy->'dataFlow' as policy
@@ -36,7 +38,10 @@ export async function readOpenLosses(db: Db, { fleet, n }: RolloutName, which: "
   const { own = [], carried = [], policy = null } = rows[0] ?? {};
   const all = [...own, ...(which === "all" ? carried : [])].filter((it) => !isDeclared(it, policy));
   const losses = all.filter((it) => all.find(({ stream }) => stream === it.stream) === it);
-  return losses.length === 0 ? [] : unrefuted(losses, await readDelivered(db, { fleet, n }));
+  if (losses.length === 0) return [];
+  const streams = await readDelivered(db, { fleet, n });
+  const services = await readDeliveredServices(db, { fleet, n }, losses.map((it) => it.stream).filter(isServiceKey));
+  return unrefuted(losses, streams && [...streams, ...services.keys()]);
 }
 
 async function readDelivered(db: Db, { fleet, n }: RolloutName): Promise<string[] | null> {

@@ -12,6 +12,8 @@ import {
   retriesRollback,
   type ApprovalEntry,
   type ControlName,
+  type ControlView,
+  type RefusalCode,
   type Verdict,
 } from "../../domain/rollout/check-control.ts";
 import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
@@ -26,7 +28,7 @@ import { mayRepeatRollback } from "../rollback/failed-returns.ts";
 import { overrideHoldingChecks, refreshChecks, resetChecks } from "./analysis.ts";
 import { recordControl } from "./decisions.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
-import { acceptDrops, refreshFlowPolicy } from "../data-flow/accept-drops.ts";
+import { acceptDrops, readDrops, refreshFlowPolicy } from "../data-flow/accept-drops.ts";
 import { resetWindows } from "./follow-windows.ts";
 import { jsonb } from "../jsonb.ts";
 import { acceptOfflineHosts } from "./host-watches.ts";
@@ -42,10 +44,12 @@ import { lockFleetDelivery } from "../offer/offers-delivery.ts";
 import { measureAnew } from "./window-gate.ts";
 import { applyEvent } from "./write-lifecycle.ts";
 import { acceptLosses, markAnswered } from "../data-flow/flow-losses.ts";
+import { whyUnaccepted } from "../../domain/data-flow/services/impact.ts";
+import { servicesIn } from "../../domain/data-flow/services/result.ts";
 
 export type Applied =
   | { outcome: "applied"; changed: boolean; state: RolloutState; message: string; reopened: boolean }
-  | { outcome: "refused"; code: "control_conflict" | "reason_required" | "not_found"; because: string };
+  | { outcome: "refused"; code: RefusalCode | "not_found"; because: string };
 
 /** Applies `call` at most once. A refusal is audited too and changes nothing. */
 export async function applyControl(pool: Pool, call: ControlCall, now: Date): Promise<Applied> {
@@ -72,7 +76,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     const sent = { control, sentAt: sentAt.toISOString() };
     const verdict: Verdict =
       call.unreadable === undefined
-        ? (checkOrder(row, stops, sent) ?? checkControl(view, call))
+        ? (checkOrder(row, stops, sent) ?? (await checkCall(tx, row, view, call)))
         : { do: "refuse", code: "control_conflict", because: call.unreadable };
     if (verdict.do === "refuse") {
       await recordControl(tx, row, { ...decisionOf(call), refused: verdict.because }, now);
@@ -103,14 +107,23 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
   });
 }
 
+/** Like `checkControl`, and a resume must also name each service that it would give up. */
+export async function checkCall(db: Db, row: RolloutRow, view: ControlView, call: ControlCall): Promise<Verdict> {
+  const verdict = checkControl(view, call);
+  if (call.control !== "resume" || verdict.do !== "apply") return verdict;
+  const because = whyUnaccepted(servicesIn((await readDrops(db, row)).allowances), call.acceptLoss);
+  return because === undefined ? verdict : { do: "refuse", code: "service_loss_not_accepted", because };
+}
+
 const actionOf = ({ control }: ControlCall): string => `rollout.${control}`;
 /** Idempotency keys are scoped to the user and the action. */
 const keyOf = (call: ControlCall): string => answerKey(call, requestIdOf(call));
 /** The legacy key format, without the principal. */
 const oldKeyOf = (call: ControlCall): string => answerKey(call, call.key);
-const detailOf = ({ wave, reason, via, extraKeys }: ControlCall): Record<string, unknown> => ({
+const detailOf = ({ wave, reason, via, extraKeys, acceptLoss }: ControlCall): Record<string, unknown> => ({
   via,
   ...(extraKeys === undefined ? {} : { extraKeys }),
+  ...(acceptLoss === undefined ? {} : { acceptLoss }),
   ...(wave === undefined ? {} : { wave }),
   ...(reason === undefined || reason === "" ? {} : { reason }),
 });
@@ -148,7 +161,7 @@ async function recall(tx: Db, call: ControlCall): Promise<Applied | undefined> {
 async function refuse(
   tx: Db,
   call: ControlCall,
-  code: "control_conflict" | "reason_required" | "not_found",
+  code: RefusalCode | "not_found",
   because: string,
   now: Date,
 ): Promise<Applied> {

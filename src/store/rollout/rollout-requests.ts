@@ -61,8 +61,8 @@ export async function writeRequest(db: Db, call: ControlCall, now: Date): Promis
   const { fleet, n, control, principal, key, wave, reason, signIn } = call;
   const id = requestIdOf(call);
   const { rows } = await db.query<{ at: Date }>(
-    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in, token)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) 
+    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in, token, accept_loss)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
      on conflict (id) do update set at = control_requests.at returning at`,
     [
       id,
@@ -76,6 +76,7 @@ export async function writeRequest(db: Db, call: ControlCall, now: Date): Promis
       now,
       signIn ?? null,
       actingToken(principal) ?? null,
+      call.acceptLoss ?? null,
     ],
   );
   await db.query("delete from control_requests where at < $1", [new Date(now.getTime() - KEPT_DAYS * 86_400_000)]);
@@ -93,6 +94,7 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
       reason: asked.reason ?? undefined,
       signIn: asked.signIn ?? undefined,
       token: asked.token ?? undefined,
+      acceptLoss: asked.acceptLoss ?? undefined,
       via: "api",
     };
   // Workers of the previous release sent `via: "api"` without a stored request, so their principal counts only as a
@@ -107,11 +109,12 @@ type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal" |
   reason: string | null;
   signIn: SignIn | null;
   token: ActingToken | null;
+  acceptLoss: string[] | null;
 };
 
 async function readRequest(db: Db, id: string): Promise<Asked | undefined> {
   const { rows } = await db.query<Asked>(
-    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn", token,
+    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn", token, accept_loss as "acceptLoss",
         (extract(epoch from at) * 1000)::float8 as "sentMs"
        from control_requests where id = $1`,
     [id],

@@ -168,6 +168,7 @@ export class World {
       reason,
       ...(isWhole && { isWhole }),
       ...(reapply && { reapply }),
+      ...(options.acceptLoss && { acceptLoss: options.acceptLoss }),
       ...(sentMs !== undefined && { sentMs }),
     });
     if (applied.outcome === "refused" || !applied.changed) return applied;

@@ -20,6 +20,7 @@ import {
 } from "../../../store/data-flow/flow-views.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
 import { showFlowHistory } from "../../views/show-delivery.ts";
+import { showFleetServices } from "../../views/show-services.ts";
 
 export const flowRoutes =
   ({ pool, now }: { pool: Pool; now: () => Date }): FastifyPluginAsyncZod =>
@@ -40,7 +41,7 @@ export const flowRoutes =
       url: "/fleets/:name/flow",
       schema: {
         tags: ["fleets"],
-        summary: "Get a fleet's data flow by signal and component",
+        summary: "Get a fleet's data flow by signal, component and service",
         params: z.object({ name: dnsName }),
         response: { ...problems, 200: schemas.fleetFlow },
       },
@@ -119,6 +120,7 @@ async function showFleet(pool: Pool, fleet: string): Promise<z.output<typeof sch
       unavailable: count("unavailable"),
     },
     ...showRates(samples),
+    ...showFleetServices(samples),
   };
 }
 

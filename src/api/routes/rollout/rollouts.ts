@@ -21,6 +21,7 @@ import { readExplainedRollout, showTarget, showTargetDetail, withAdmissions } fr
 import { visibleFleets } from "../../auth/authorize.ts";
 import { consentAsAdmin, type Rules } from "./rollback-destinations.ts";
 import { mayRepeatRollback } from "../../../store/rollback/failed-returns.ts";
+import { serviceName } from "../../../domain/data-flow/services/counts.ts";
 
 export type RolloutRouteDeps = Rules & {
   pool: Pool;
@@ -164,8 +165,8 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       const { fleet, n, control } = request.params;
       request.subject = { fleet, n };
       const key = request.headers["idempotency-key"] ?? randomUUID();
-      const { reason, wave, reapply } = request.body ?? {};
-      const input = { reason, wave, reapply, sentMs: request.kept?.sentMs };
+      const { reason, wave, reapply, acceptLoss } = request.body ?? {};
+      const input = { reason, wave, reapply, acceptLoss: acceptLoss?.map(serviceName), sentMs: request.kept?.sentMs };
       const who = principalOf(request);
       const isRollback =
         control === "rollback" || (control === "retry" && (await mayRepeatRollback(deps.pool, { fleet, n })));

@@ -15,6 +15,7 @@ import { RELEASE_COLUMNS } from "../artifact/releases.ts";
 import { oneTarget, showRollout } from "../rollout/rollouts.ts";
 import { UsageError } from "../../usage-error.ts";
 import { fleetText } from "../fleet/version-choice.ts";
+import { fleetServicesText } from "../../output/service-text.ts";
 
 type Describe = (context: Context, name: string) => Promise<void>;
 
@@ -50,6 +51,7 @@ export const describers: Readonly<Record<string, Describe>> = {
       sections(
         fleetText(graphs?.answer.hasRecovered === true ? recovered : it),
         fleetFlowText(flow),
+        fleetServicesText(flow, fit),
         graphs === undefined ? "" : fleetGraphsText(graphs, fit),
       ),
     );

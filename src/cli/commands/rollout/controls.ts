@@ -25,6 +25,12 @@ export function addControls(parent: Command, context: Context): void {
       .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once");
     if (control === "retry")
       command.option("--reapply", "Roll the change out again, although its rollback has failed on some hosts");
+    if (control === "resume")
+      command.option(
+        "--accept-loss <service>",
+        "Accept that the change loses this service; repeat for each one",
+        (name: string, all: string[] = []) => [...all, name],
+      );
     if (control === "rollback") asRollback(command, context);
     else if (control === "pause" || control === "abort")
       command
@@ -38,9 +44,10 @@ export function addControls(parent: Command, context: Context): void {
     else
       command
         .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
-        .action(async (name: string, options: ControlOptions) =>
-          control === "approve" ? approve(context, name, options) : sendControl(context, control, name, options),
-        );
+        .action(async (name: string, options: ControlOptions) => {
+          if (control === "approve" || control === "resume") await showEvidence(context, control, name);
+          await sendControl(context, control, name, options);
+        });
   }
 }
 
@@ -65,6 +72,8 @@ const REASON_HELP: Partial<Record<ControlName, string>> = {
 /** Details that do not fit in the list of commands. */
 const DETAILS: Partial<Record<ControlName, string>> = {
   approve: "It first prints whether the updated hosts deliver data. It does not ask for confirmation.",
+  resume:
+    "After a loss of data, it first prints the affected services. It is refused unless --accept-loss names each lost one.",
   pause: "No new offers are made until you resume. This also stops a rollback.",
   retry:
     "If a rollback has failed on some hosts, this repeats the rollback. After any other rollback, it rolls the change out again.",
@@ -76,13 +85,16 @@ const DETAILS: Partial<Record<ControlName, string>> = {
     "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
 };
 
-/** Prints whether the updated hosts deliver data and match the forecast, then approves the wave. */
-async function approve(context: Context, name: string, options: ControlOptions): Promise<void> {
+/** Prints what the change does to the services, and for an approval whether the hosts deliver and match the forecast. */
+async function showEvidence(context: Context, control: "approve" | "resume", name: string): Promise<void> {
   const path = rolloutPath(name);
   const api = await context.api();
-  // Ignore an error here: the approval below would fail too, with a better message.
+  // Ignore an error here: the control would fail too, with a better message.
   const rollout = await answered(api.GET("/api/v1/rollouts/{fleet}/{n}", { params: { path } })).catch(() => undefined);
   const say = (line: string): void => context.io[context.format() === "table" ? "out" : "err"](plain(line));
+  if (rollout?.services !== undefined) say(`Services: ${rollout.services.message}`);
+  for (const warning of rollout?.warnings ?? []) context.io.err(`Warning: ${plain(warning)}`);
+  if (control === "resume") return;
   const delivery = rollout?.delivery;
   const params = { path: { name: path.fleet } };
   const graphs =
@@ -94,5 +106,4 @@ async function approve(context: Context, name: string, options: ControlOptions):
     context.io.err(`Warning: ${plain(warning)}. To stop the rollout, run: myrctl pause ${name}`);
   else if (delivery !== undefined) say(`Delivery: ${delivery.message}`);
   for (const { message } of rollout?.forecasts ?? []) say(`Effect on ${message}`);
-  await sendControl(context, "approve", name, options);
 }

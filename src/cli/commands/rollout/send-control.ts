@@ -8,7 +8,13 @@ import { plain, sections } from "../../output/print.ts";
 import { rolloutPath } from "../../rollout-name.ts";
 import { FINAL_STATES } from "../../../domain/rollout/phases.ts";
 
-export type ControlOptions = { reason?: string; wave?: string; reapply?: boolean; idempotencyKey?: string };
+export type ControlOptions = {
+  reason?: string;
+  wave?: string;
+  reapply?: boolean;
+  acceptLoss?: string[];
+  idempotencyKey?: string;
+};
 
 export async function sendControl(
   context: Context,

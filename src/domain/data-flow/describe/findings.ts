@@ -1,11 +1,12 @@
 /** Every sentence about a finding. None has a host's own error text, because they reach notifications. */
 import { listText, plural } from "../../plural.ts";
 import { MERGED_POINTS } from "../complaints.ts";
-import { lostShare, siteKey, type Details, type Finding, type RuleName } from "../finding.ts";
+import { isServiceLoss, lostShare, siteKey, type Details, type Finding, type RuleName } from "../finding.ts";
 import { memoryText, percentText, rateText } from "../gate/figures.ts";
 import { BLIND_CHANGE, type GateFinding } from "../gate/flow-check.ts";
 import { changeText, marginText } from "../gate/forecasts.ts";
 import { perSecond, SIGNALS } from "../summary.ts";
+import { namesText } from "../services/impact.ts";
 
 /** Only a complete loss reads as "all". */
 export const shareText = (share: number): string => (share >= 1 ? "all" : percentText(Math.min(share, 0.99)));
@@ -34,6 +35,8 @@ function partsOf(finding: Finding, to: string) {
       rateBefore === undefined || details.unit === "bytes"
         ? ""
         : `; its rate went from ${rateText(rateBefore)} to ${rate(measured)}`,
+    names: namesText(details.services?.names ?? [], details.services?.count),
+    has: details.services?.count === 1 ? "has" : "have",
     made: `${id} made ${plural(measured, "record")} from the first ${plural(offered, "new line")}`,
     paths: files.count > 1 ? `${files.path} and ${plural(files.count - 1, "other file")}` : files.path,
     compared: forecast && `forecast ${changeText(forecast.expected)}, ${forecast.on} ${changeText(forecast.measured)}`,
@@ -68,6 +71,15 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
       ? `bytes of ${it.signal} to ${it.id} are outside the forecast's margin`
       : `${it.signal} to ${it.id} are outside the margin of ${marginText(it.forecast?.margin ?? 0)}`,
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
+  service_silent: (it) =>
+    `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""} since this change (${rateText(it.rateBefore ?? 0)} before)`,
+  service_unnamed: (it) => `the ${it.signal} of ${it.names} have had no service name since this change`,
+  service_fell: (it) => `the ${it.signal} of ${it.names} fell ${it.rates}, far more than the total`,
+  service_unseen: (it) => {
+    if (it.because === "turned_off") return "the host no longer counts by service";
+    if (it.because === "stopped") return "the collector's counts by service do not reach the updater";
+    return `no ${it.signal} of ${it.names} seen since the change`;
+  },
   component_complains: ({ id, complaint }) =>
     `${id} ${complaintText(complaint)}${complaint?.isSilent === true ? ", and has passed on no data" : ""}`,
   next_fleet_fails: (it) =>
@@ -114,6 +126,7 @@ const signalsOf = (first: GateFinding, all: readonly GateFinding[]): string[] =>
       all.some(
         (it) =>
           it.isTotal &&
+          !isServiceLoss(it) &&
           first.isTotal &&
           it.site.signal === signal &&
           it.site.id === first.site.id &&
@@ -131,8 +144,9 @@ export function describeVerdict(first: GateFinding, all: readonly GateFinding[])
     (it) => first.action === "outage" && it.action === "hold" && it.sinceMs < first.sinceMs && it.rule !== first.rule,
   );
   const more = [same.length > 0 && `the same for ${listText(same)}`, cause && describeFinding(cause)];
+  const leading = [...new Set([...all.filter(isServiceLoss), first])].map((it) => describeFinding(it));
   return (
-    [describeFinding(first), ...more].filter(Boolean).join("; ") +
+    [...leading, ...more].filter(Boolean).join("; ") +
     reasonOf(first) +
     (held ? `; before that, ${describeFinding(held)}` : "")
   );
@@ -158,6 +172,10 @@ export function describeHarm(first: GateFinding, all: readonly GateFinding[]): s
   const [{ rule, site, isTotal }, signals] = [first, listText(signalsOf(first, all))];
   if (rule === "memory_grew") return "used too much memory";
   if (rule === "items_refused") return `refused ${signals}`;
+  const lost = isTotal && !isServiceLoss(first) ? undefined : all.find(isServiceLoss);
+  const { names = [], count } = lost?.details?.services ?? {};
+  if (lost?.rule === "service_unnamed") return `removed the name of ${namesText(names, count)}`;
+  if (lost !== undefined) return `lost ${lost.site.signal} of ${namesText(names, count)}`;
   const hasOthers = all.some(
     (it) => it.result === "proved" && it.site.signal === site.signal && siteKey(it.site) !== siteKey(site),
   );

@@ -24,3 +24,9 @@ export function acceptedFor(
     isWaived: missed.some(({ isWaived }) => isWaived),
   };
 }
+
+const AMOUNTS: readonly Allowance["of"][] = ["delivery", "growth", "rate", "surge", "service"];
+
+/** Like an entry in Git, an amount that a user has accepted counts until a rollout ends, also if a commit supersedes it. */
+export const carriedOver = (superseded: readonly Allowance[]): Allowance[] =>
+  superseded.filter(({ of, by }) => by !== undefined && AMOUNTS.includes(of));

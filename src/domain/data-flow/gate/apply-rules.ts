@@ -44,8 +44,12 @@ export function applyRules(
   return found.toSorted((a, b) => rankOf(a) - rankOf(b) || a.sinceMs - b.sinceMs);
 }
 
-const rankOf = ({ action, result, evidence }: GateFinding): number =>
-  100 * ACTIONS.indexOf(action) + 10 * RESULTS.indexOf(result) + EVIDENCE.indexOf(evidence);
+/** A total comes before a service, because it names the component. */
+const rankOf = ({ action, result, evidence, details }: GateFinding): number =>
+  100 * ACTIONS.indexOf(action) +
+  10 * RESULTS.indexOf(result) +
+  EVIDENCE.indexOf(evidence) +
+  (details?.services ? 0.5 : 0);
 
 function update(
   probe: Probe,

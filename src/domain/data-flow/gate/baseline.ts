@@ -19,6 +19,8 @@ import {
 import { fillOf, hasGrown, isEmpty, isStalled } from "../queue.ts";
 import type { History } from "../rules/rate-history.ts";
 import { offeredBaseline, type OfferedBaseline } from "./offered-baseline.ts";
+import { servicesBaseline, type ServicesBaseline } from "../services/baseline.ts";
+import type { Level } from "./own-allowances.ts";
 
 export type ExporterBaseline = {
   id: string;
@@ -86,6 +88,9 @@ export type Baseline = {
   offered?: OfferedBaseline;
   /** Absent in rows written by 0.5.0, and with an updater of that age. */
   complaints?: ComplaintBaseline;
+  services?: ServicesBaseline | undefined;
+  /** The higher levels that the host had before its recent changes. A repair may restore them. */
+  former?: Level[];
   /** When the baseline was taken, and what the host ran then. Both are absent in rows written by 0.2.0. */
   takenMs?: number;
   state?: HostState;
@@ -144,6 +149,7 @@ export function baselineOf(
     figures: figuresOf(periodsOf(samples, 5 * MINUTE_MS, 1).flat()),
     ...(offered && { offered }),
     ...(complaints && { complaints }),
+    ...(last.services && { services: servicesBaseline(past) }),
   };
 }
 

@@ -22,6 +22,8 @@ import { findingsOf } from "./released-checks.ts";
 import { LATE_MS, lookbackMs, verdictWaitMs } from "./timing.ts";
 import { deliveredStreams, emptiedStreams, streamsOf } from "./touched-streams.ts";
 import { returnIfUnanswered } from "./unanswered.ts";
+import { compareServices } from "../services/compare.ts";
+import { policyFor } from "./own-allowances.ts";
 
 export type HostFacts = {
   check: FlowCheck;
@@ -39,6 +41,8 @@ export type HostFacts = {
   wave?: number;
   /** The keys of the touched streams that no changed host has delivered. If absent, none has been delivered. */
   untested?: readonly string[];
+  /** The keys of the services that other changed hosts deliver. */
+  proved?: ReadonlySet<string>;
   /** Since when the gate has held the rollout. */
   heldMs?: number | undefined;
   policy: FlowPolicy;
@@ -60,7 +64,14 @@ export type Checked = {
 export function checkHost(facts: HostFacts, rules = RULES): Checked {
   const started = startClocks(facts);
   const ledger = ledgerOf(facts, started);
-  const host = hostSceneOf(facts, started, ledger);
+  const scene = hostSceneOf(
+    { ...facts, policy: policyFor(facts.policy, facts.baseline, facts.change) },
+    started,
+    ledger,
+  );
+  const countsServices = rules.some(({ rule }) => rule === "service_silent");
+  const services = countsServices ? compareServices(scene, facts.comparisonHosts, facts.proved) : undefined;
+  const host = services === undefined ? scene : { ...scene, services, check: { ...scene.check, services } };
   const findings = applyRules(rules, host, facts.comparisonHosts);
   const verdict = decide({ ...host, findings, isWaived: facts.isWaived });
   const check = returnIfUnanswered(verdict, facts);

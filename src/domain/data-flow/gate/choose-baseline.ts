@@ -2,6 +2,7 @@
 import { FLOW_TIMING } from "../summary.ts";
 import { hadTraffic, wasFailing, type Baseline, type HostState, type SignalBaseline } from "./baseline.ts";
 import type { FlowState } from "./flow-check.ts";
+import { withFormerLevels } from "./own-allowances.ts";
 
 /** The host's latest check in any rollout. */
 export type EarlierCheck = {
@@ -23,7 +24,24 @@ export const CURRENT_FOR_MS = 3_600_000;
 export const FIRM_BASELINE_MS = 600_000;
 
 /** `fresh` is the baseline computed from the host's latest reports. */
-export function chooseBaseline(
+export function chooseBaseline(fresh: Baseline | undefined, past: HostPast, nowMs: number): Baseline | undefined {
+  const [chosen, { earlier }] = [ownOrEarlier(fresh, past, nowMs), past];
+  if (chosen === undefined || earlier?.baseline == null || chosen === earlier.baseline) return chosen;
+  const { baseline, hadAllowances, state } = earlier;
+  if (!isBackTo(earlier, past.state))
+    return withFormerLevels(chosen, baseline, hadAllowances || state !== "passed", nowMs);
+  // The few reports since a revert would make a slow service look rare.
+  const isShort = chosen.ms < baseline.ms && nowMs - (baseline.takenMs ?? 0) < CURRENT_FOR_MS;
+  const { services, former } = baseline;
+  return { ...chosen, ...(isShort && services && { services }), ...(former && { former }) };
+}
+
+const isBackTo = ({ baseline, state }: EarlierCheck, now: HostState): boolean =>
+  baseline?.state === undefined
+    ? state === "regressed"
+    : baseline.state.config === now.config && baseline.state.version === now.version;
+
+function ownOrEarlier(
   fresh: Baseline | undefined,
   { earlier, state, unchangedFromMs }: HostPast,
   nowMs: number,
@@ -35,11 +53,7 @@ export function chooseBaseline(
   const isInDoubt = !isSettled && earlier.state !== "passed" && earlier.state !== "no_evidence";
   if (isInDoubt && own !== undefined && wasFailing(own) && !wasFailing(baseline)) return baseline;
   if (!hadTraffic(baseline)) return own;
-  const isBack =
-    baseline.state === undefined
-      ? earlier.state === "regressed"
-      : baseline.state.config === state.config && baseline.state.version === state.version;
-  if (!isBack) return isSettled || (hadAllowances && earlier.state === "passed") ? own : baseline;
+  if (!isBackTo(earlier, state)) return isSettled || (hadAllowances && earlier.state === "passed") ? own : baseline;
   // Just after a revert, the host's reports are too few, or still reflect the reverted change.
   const backForMs = nowMs - (unchangedFromMs ?? 0);
   const isFirm =

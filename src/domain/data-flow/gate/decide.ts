@@ -1,7 +1,7 @@
 /** Turns a host's findings into the state of its check. */
 import { listText } from "../../plural.ts";
 import { describeFinding, describeHarm, describeOpen, describeUnknown, describeVerdict } from "../describe/findings.ts";
-import { isTrouble, siteKey } from "../finding.ts";
+import { isServiceLoss, isTrouble, siteKey } from "../finding.ts";
 import { covers } from "../ledger.ts";
 import { hasDelivered } from "../rules/output.ts";
 import type { HostScene } from "../rules/scene.ts";
@@ -20,7 +20,7 @@ type Case = HostScene & { findings: readonly GateFinding[]; isWaived: boolean };
 const all = ({ findings }: Case, action: Action): GateFinding[] => findings.filter((it) => it.action === action);
 
 export function decide(at: Case): FlowCheck {
-  const [{ check, nowMs }, next] = [at, stateOf(at)];
+  const [{ check, nowMs }, next] = [at, awaitServices(at, stateOf(at))];
   const [suspects, compared] = [all(at, "suspect"), all(at, "compare")];
   const isWaiting = suspects.length + compared.length > 0 && next.state !== "regressed";
   return {
@@ -29,12 +29,29 @@ export function decide(at: Case): FlowCheck {
       next.state === "unconfirmed"
         ? at.findings.toSorted((a, b) => Number(b.action === "hold") - Number(a.action === "hold"))
         : [...at.findings],
-    isLosing: at.findings.some((it) => isStop(it) && (isCountedLoss(it) || it.rule === "export_fails")),
+    isLosing:
+      at.findings.some((it) => isStop(it) && (isCountedLoss(it) || it.rule === "export_fails")) ||
+      lostIn(at.findings).length > 0,
     waitsFromMs: isWaiting ? (check.waitsFromMs ?? nowMs) : next.waitsFromMs,
     suspectMs: suspects.some(isTrouble) ? (check.suspectMs ?? nowMs) : undefined,
     sustainedMs: compared[0]?.askedMs ?? null,
   };
 }
+
+/** Neither an override nor an excuse of the totals settles a check while a service may yet turn out to be lost. */
+function awaitServices(at: Case, next: FlowCheck): FlowCheck {
+  const [{ check, nowMs }, awaited] = [at, all(at, "await").find(({ rule }) => rule === "service_unseen")];
+  if (awaited === undefined || !isSettled(next.state)) return next;
+  const state = check.state === "passed" || check.state === "suspect" ? "suspect" : "checking";
+  return { ...next, state, says: `waiting: ${describeFinding(awaited)}`, waitsFromMs: check.waitsFromMs ?? nowMs };
+}
+
+const lostIn = (findings: readonly GateFinding[] = []): GateFinding[] =>
+  findings.filter((it) => isServiceLoss(it) && isStop(it) && it.evidence !== "history");
+const lostKey = (findings?: readonly GateFinding[]): string =>
+  lostIn(findings)
+    .map((it) => `${keyOf(it)} ${it.details?.services?.names.join()} ${it.details?.services?.count}`)
+    .join();
 
 /** One cause, such as an outage, may give a host several findings. So the order matters. */
 function stateOf(at: Case): FlowCheck {
@@ -43,7 +60,7 @@ function stateOf(at: Case): FlowCheck {
   const isOutweighed = isPast && (reverts.length > 0 || holds.some((it) => it.rule === "no_metrics"));
   // An outage must not hide a loss that the change had caused before.
   const startMs = Math.min(...outages.map((it) => it.sinceMs)) - at.policy.windowMs;
-  const own = holds.filter((it) => isCountedLoss(it) && it.sinceMs < startMs);
+  const own = holds.filter((it) => (isCountedLoss(it) || isServiceLoss(it)) && it.sinceMs < startMs);
   if (outages.length > 0 && !isOutweighed)
     return own.length > 0 ? stop(at, "unconfirmed", own) : stop(at, "backend", outages);
   const [[compared], isHeld] = [all(at, "compare"), at.check.state === "unconfirmed" && holds.length > 0];
@@ -68,7 +85,9 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   // The message is the reason of a hold, so it stays the same while the same finding decides.
   const isSame =
     check.state === state && check.findings?.slice(0, 1).some((it) => keyOf(it) === keyOf(first)) !== false;
-  const says = isSame ? check.says : describeVerdict(named, findings);
+  const says = isSame && lostKey(check.findings) === lostKey(findings) ? check.says : describeVerdict(named, findings);
+  if (at.isWaived && state !== "regressed" && lostIn(findings).length > 0)
+    return stop({ ...at, isWaived: false }, "unconfirmed", lostIn(findings));
   if (at.isWaived && state !== "regressed")
     return settle(check, "no_evidence", `${says}; a user has overridden the hold`);
   // A component's complaint says why its counts are bad. The error of a revert goes into the rollout's history.
@@ -100,7 +119,7 @@ const isCountedLoss = ({ result, evidence, caveat }: GateFinding): boolean =>
   result === "lost" && evidence === "count" && caveat === undefined;
 
 function causeOf(holds: readonly GateFinding[]): DoubtCause | undefined {
-  if (holds.some(isCountedLoss)) return "lost";
+  if (holds.some(isCountedLoss) || lostIn(holds).length > 0) return "lost";
   if (holds.some((it) => it.rule === "next_fleet_fails")) return "next_fleet";
   if (holds.every((it) => it.evidence === "history")) return "rate";
   if (holds[0]?.details?.because === "turned_off") return "metrics_off";

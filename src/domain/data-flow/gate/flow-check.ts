@@ -5,6 +5,7 @@ import { hadTraffic, type Baseline } from "./baseline.ts";
 import type { Allowance } from "./flow-policy.ts";
 import type { ForecastCounts } from "./forecasts.ts";
 import type { Caveat, Finding, Poll, Recovery } from "../finding.ts";
+import type { ServiceResult } from "../services/result.ts";
 
 /**
  * `suspect`: the host had passed and now shows a symptom. `backend`: comparison hosts show the symptom too.
@@ -114,6 +115,8 @@ export type FlowCheck = {
   accounts?: { sum: FlowSample; faults: Fault[]; excused?: FlowSample | undefined } | undefined;
   /** The sum of the window in which a rule has found the check's result. The accounts cover the whole time. */
   verdictWindow?: FlowSample | undefined;
+  /** Absent unless the host counts by service. */
+  services?: ServiceResult[] | undefined;
   /** The host's latest measurements for the rollout's forecasts. */
   forecasts?: ForecastCounts[];
   /** The checks of the hosts in the change's `next`, by UID. Show each only with that host's own fleet. */

@@ -10,6 +10,7 @@ import {
   type DataFlowSpec,
   type Declaration,
 } from "../../gitops/kinds/data-flow.ts";
+import { serviceName } from "../services/counts.ts";
 
 /** The relative change in what an exporter sends per accepted item: -0.38 is 38% less. */
 export type Effect = { items: number; bytes?: number };
@@ -33,7 +34,8 @@ export type Allowance = {
    * `delivery` and `growth` concern exporters; `rate` and `surge`, receivers. `forecast`: an exporter may miss its
    * forecast. `senders`: the port `component` may be closed to its senders. `queue` and `offsets`: an exporter or a
    * receiver may abandon its stored state. `complaints`: the component's warnings and errors are accepted.
-   * `next_fleet`: so is trouble in the fleet that gets the exporter's data.
+   * `next_fleet`: so is trouble in the fleet that gets the exporter's data. `service`: the service `component` may lose
+   * that much. With 1, it may also lose its name.
    */
   of:
     | "delivery"
@@ -46,6 +48,7 @@ export type Allowance = {
     | "queue"
     | "offsets"
     | "complaints"
+    | "service"
     | "next_fleet";
   signal: Signal | null;
   /** If absent, the allowance applies to all components of the signal. */
@@ -138,12 +141,15 @@ export function unusedOf({ declared = [] }: FlowPolicy, fleet: string, used: rea
 }
 
 export function declaredAllowances(policy: FlowPolicy, fleet: string, used: readonly Declaration[]): Allowance[] {
-  return unusedOf(policy, fleet, used).flatMap(({ exporter, receiver, signal: only, drop, growth, abandonState }) => {
-    const component = exporter ?? receiver ?? "";
+  return unusedOf(policy, fleet, used).flatMap((it) => {
+    const { exporter, receiver, service, signal: only, drop, growth, abandonState } = it;
+    const component = exporter ?? receiver ?? serviceName(service ?? "");
     const [down, up, state] =
       exporter === undefined ? (["rate", "surge", "offsets"] as const) : (["delivery", "growth", "queue"] as const);
     return (only === undefined ? SIGNALS : [only]).flatMap((signal): Allowance[] => [
-      ...(drop === undefined ? [] : [{ of: down, signal, component, drop: fractionOf(drop) }]),
+      ...(drop === undefined
+        ? []
+        : [{ of: service === undefined ? down : ("service" as const), signal, component, drop: fractionOf(drop) }]),
       ...(growth === undefined ? [] : [{ of: up, signal, component, drop: fractionOf(growth) }]),
       ...(abandonState === true ? [{ of: state, signal, component, drop: 1 }] : []),
     ]);
@@ -169,6 +175,18 @@ export function allowanceFor(
 export function removableShare(policy: Granted, signal: Signal, id: string): number {
   const forecast = policy.forecasts?.find((it) => it.signal === signal && it.exporter === id);
   return Math.max(allowanceFor(policy, "delivery", signal, [id]), -(forecast?.items ?? 0));
+}
+
+/** The share that a service may lose at these exporters. Only an entry with its name counts. */
+export function serviceDrop(
+  policy: Granted,
+  { signal, name }: { signal: Signal; name: string },
+  ids: readonly string[],
+): number {
+  const own = policy.forecasts?.filter((it) => it.signal === signal && ids.includes(it.exporter)) ?? [];
+  return own.some((it) => it.lostServices?.map(serviceName).includes(name))
+    ? 1
+    : allowanceFor(policy, "service", signal, [name]);
 }
 
 /** A receiver may be removed together with all of its `exporters`. */
@@ -211,6 +229,7 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;
   const isRise = of === "growth" || of === "surge";
   const amount = !isRise && drop >= 1 ? "no" : `${Math.round(drop * 100)}% ${isRise ? "more" : "fewer"}`;
+  if (of === "service") return `${amount} ${signal ?? ""} under the name ${component ?? ""}`;
   const verb = of === "rate" || of === "surge" ? "received" : "delivered";
   return `${amount} ${signal ?? ""} ${verb}${component === undefined ? "" : ` by ${component}`}${of === "growth" ? " (in count or size)" : ""}`;
 }

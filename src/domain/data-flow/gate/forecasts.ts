@@ -10,6 +10,7 @@ import {
   type Forecast,
 } from "./flow-policy.ts";
 import { printableName } from "../../explain/describe-headline.ts";
+import { serviceName } from "../services/counts.ts";
 
 /** What a host has sent, and what it would have sent without the change. */
 export type Counted = { sent: number; usual: number };
@@ -37,11 +38,13 @@ export const isSameStream = (a: Stream, b: Stream): boolean => a.exporter === b.
  * Turns a forecast into allowances for a host that catches up. That host may have missed other changes too, so it need
  * not match the forecast.
  */
-export function allowancesOf({ exporter: component, signal, items, bytes = items, margin }: Forecast): Allowance[] {
+export function allowancesOf(forecast: Forecast): Allowance[] {
+  const { exporter: component, signal, items, bytes = items, margin, lostServices = [] } = forecast;
   const [drop, growth] = [items <= -1 ? 1 : Math.min(ALMOST_ALL, margin - items), Math.max(items, bytes)];
   return [
     ...(items < 0 ? [{ of: "delivery", signal, component, drop } as const] : []),
     ...(growth > 0 ? [{ of: "growth", signal, component, drop: growth + margin } as const] : []),
+    ...lostServices.map((name): Allowance => ({ of: "service", signal, component: serviceName(name), drop: 1 })),
   ];
 }
 

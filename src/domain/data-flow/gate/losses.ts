@@ -5,14 +5,27 @@
 import { streamKey } from "../streams.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
-import { allowanceFor, type FlowPolicy, removableShare, type Allowance } from "./flow-policy.ts";
+import { allowanceFor, type FlowPolicy, removableShare, serviceDrop, type Allowance } from "./flow-policy.ts";
 import { SIGNALS } from "../summary.ts";
+import { allowanceOf, isServiceKey, lostOf, serviceKey } from "../services/result.ts";
+import type { FlowCheck } from "./flow-check.ts";
 
 /** `stream` is a stream's key. Without its component, any of that signal stands for it, and if it is empty, any at all. */
-export type Loss = { stream: string; hostName: string; says: string; at: string };
+export type Loss = { stream: string; hostName: string; says: string; at: string; allowances?: Allowance[] };
+
+/** The losses of a regressed check. Each service has its own, which only its name accepts. */
+export const lossesOf = ({
+  says,
+  stream = "",
+  allowances,
+  services,
+}: FlowCheck): Pick<Loss, "stream" | "says" | "allowances">[] => [
+  { stream, says, allowances: allowances.filter(({ of }) => of !== "service") },
+  ...lostOf(services).map((it) => ({ stream: serviceKey(it), says, allowances: [allowanceOf(it)] })),
+];
 
 export const lostStream = ({ of, signal, component = "" }: Allowance): string =>
-  signal === null ? "" : streamKey(of === "rate" ? "in" : "out", signal, component);
+  signal === null ? "" : streamKey(of === "rate" ? "in" : "out", signal, of === "service" ? "" : component);
 
 /** `delivered`: the streams of the changed hosts that passed their check. Null if none has passed. */
 export const unrefuted = (losses: readonly Loss[], delivered: readonly string[] | null): Loss[] =>
@@ -22,17 +35,22 @@ export const unrefuted = (losses: readonly Loss[], delivered: readonly string[] 
   });
 
 /** No host can deliver a stream whose end the policy declares, so the declaration accepts its loss. */
-export function isDeclared({ stream }: Loss, policy: FlowPolicy | null): boolean {
+export function isDeclared({ stream, allowances = [] }: Loss, policy: FlowPolicy | null): boolean {
   const [side, name, id = ""] = stream.split(" ");
   const signal = SIGNALS.find((it) => it === name);
   if (policy === null || signal === undefined) return false;
+  const exporters = policy.forecasts?.map((it) => it.exporter) ?? [];
+  if (isServiceKey(stream))
+    return allowances.every((it) => serviceDrop(policy, { signal, name: it.component ?? "" }, exporters) >= it.drop);
   return (side === "in" ? allowanceFor(policy, "rate", signal, [id]) : removableShare(policy, signal, id)) >= 1;
 }
 
 /** Idle hosts cannot outweigh a loss, whatever the policy says about missing evidence. */
 export function decideOnLosses(losses: readonly Loss[]): GateVerdict {
   if (losses.length === 0) return { is: "pass" };
-  const named = losses.map(({ hostName, says }) => `${printableName(hostName)} was reverted: ${says}`).join("; ");
+  const named = [
+    ...new Set(losses.map(({ hostName, says }) => `${printableName(hostName)} was reverted: ${says}`)),
+  ].join("; ");
   return {
     is: "hold",
     flow: "loss",

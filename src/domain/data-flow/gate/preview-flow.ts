@@ -47,12 +47,12 @@ export function declarationWarnings(
   changes: readonly FlowChange[],
 ): string[] {
   const known = changes.filter(({ outputs }) => outputs.length > 0);
-  return declared.flatMap(({ exporter, receiver, fleet: only = fleet, forecast }) => {
+  return declared.flatMap(({ exporter, receiver, service, fleet: only = fleet, forecast }) => {
     const [id = "", kind] = exporter === undefined ? [receiver, "receiver"] : [exporter, "exporter"];
     const pairs = known
       .flatMap<FlowChange["inputs" | "outputs"][number]>((it) => (kind === "exporter" ? it.outputs : it.inputs))
       .filter(({ before, after }) => before?.id === id || after?.id === id);
-    if (only !== fleet || forecast !== undefined || known.length === 0) return [];
+    if (only !== fleet || (forecast ?? service) !== undefined || known.length === 0) return [];
     if (unused.some(({ component }) => component === id))
       return pairs.length > 0
         ? []

@@ -77,7 +77,7 @@ export function decideFlowGate(facts: GateFacts, { onNoEvidence }: FlowPolicy): 
 
 /** Whether a hold with this cause lifts when data flows again. A host without a baseline never gives evidence. */
 export const mayFlowAgain = (cause: FlowCause | undefined): boolean =>
-  cause === "outage" || cause === "unconfirmed" || cause === "untested";
+  cause === "outage" || cause === "unconfirmed" || cause === "untested" || cause === "service";
 
 /** Rates are sums over `hosts`; `queueFill` and `memoryBytes` are the highest of any host. */
 export type GroupFlow = { hosts: number; before: Figures; after: Figures } & Measured;

@@ -8,6 +8,7 @@ import { queueState } from "../queue.ts";
 import { SIGNALS } from "../summary.ts";
 import type { Setting } from "./line-count.ts";
 import { sourcesOf, type Source } from "./sources.ts";
+import type { ServiceResult } from "../services/result.ts";
 
 export type Scene = Setting & {
   /** Traffic varies with the time of day. A `dated` baseline is too old for volumes, and an `old` one always was. */
@@ -17,6 +18,8 @@ export type Scene = Setting & {
   wave?: number;
   /** The part of the total up to the end of the latest outage or other firm failure. */
   excused?: Totals | undefined;
+  /** Only the host under check has them. */
+  services?: readonly ServiceResult[] | undefined;
   routes: readonly Route[];
   sources: readonly Source[];
 };

@@ -12,6 +12,7 @@ import { firstLosses, losses, selections, smallLosses } from "./output.ts";
 import { drops, evictions } from "./processors.ts";
 import { closedPorts, lastingRefusals, refusals, rejectedRequests } from "./receivers.ts";
 import type { CountTest, Test, WaitTest } from "./rule.ts";
+import { lostServices, unseenServices } from "./services.ts";
 
 type Columns = [CountTest["over"], CountTest["result"], Test["evidence"], Test["effect"], CountTest["gauges"]];
 const row = (name: `${RuleName}.${string}`, ...[over, result, evidence, effect, gauges]: Columns): CountTest => {
@@ -92,6 +93,20 @@ export const RULES: readonly Test[] = [
   row("forecast_missed.larger", "window", "grown", "rate", "hold", (it) => misses(it, "bytes", 1)),
   // The collector's memory is `maxMemoryGrowth` and 100 MiB above its earlier peak, without more load.
   row("memory_grew.window", "window", "grown", "count", "revert", memory),
+  // A regular [service](../guides/services.md) is silent, and a processor's new, undeclared drops account for it.
+  row("service_silent.dropped", "sum", "lost", "count", "revert", lostServices("silent", "count")),
+  // A service is silent for three times its longest pause, and no changed host delivers it.
+  row("service_silent.quiet", "sum", "lost", "silence", "hold", lostServices("silent", "silence")),
+  // The same although another changed host delivers it.
+  row("service_silent.host", "sum", "lost", "history", "hold", lostServices("silent", "host")),
+  // A regular service is silent, and data without a name has taken its place.
+  row("service_unnamed.replaced", "sum", "lost", "count", "revert", lostServices("unnamed", "count")),
+  // The same for an irregular one.
+  row("service_unnamed.quiet", "sum", "lost", "silence", "hold", lostServices("unnamed", "silence")),
+  // A service keeps less than half of the share that its exporter keeps, measured by its lowest earlier rate.
+  row("service_fell.level", "sum", "lost", "rate", "hold", lostServices("fell", "silence")),
+  // The same although another changed host delivers it.
+  row("service_fell.host", "sum", "lost", "history", "hold", lostServices("fell", "host")),
   // A new warning, error or failure count is in three reports that span two windows. One is enough at a new receiver or
   // exporter that moves nothing. See [complaints](#complaints).
   row("component_complains.sum", "sum", "failing", "count", "hold", complaints),
@@ -100,6 +115,8 @@ export const RULES: readonly Test[] = [
   // A receiver or exporter had traffic, and has none for `maxWait` after the change. Rare traffic is awaited for six
   // times as long, at most 30 minutes, and only until one changed host has delivered it.
   gap("silent", "silence", silences),
+  // A service has not sent yet, or is too rare to miss. That holds only if no count arrives for `maxWait`.
+  gap("service_unseen", "silence", unseenServices),
   // An exporter counts data as sent before a backend has it. That holds if its destination or credentials change.
   gap("blind_exporter", "configuration", blindExporters),
   // The change turns the collector's metrics off, or none arrive for `maxWait`.

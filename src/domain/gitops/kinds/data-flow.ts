@@ -52,6 +52,16 @@ const declaration = z
   .strictObject({
     exporter: componentId.optional().meta({ description: "The exporter's ID.", examples: ["otlp_http/vendor"] }),
     receiver: componentId.optional().meta({ description: "The receiver's ID, instead of `exporter`." }),
+    service: z
+      .string()
+      .min(1)
+      .max(1_000)
+      .optional()
+      .meta({
+        description:
+          "A service's name, instead of `exporter`. It takes only `drop`. With `100%`, the service may end, or lose or change its name.",
+        examples: ["audit"],
+      }),
     signal: z.enum(SIGNALS).optional().meta({ description: "Limits the entry to this signal." }),
     drop: percent.optional().meta({
       description: "How much less the exporter may send per accepted item, or the receiver may accept.",
@@ -69,8 +79,10 @@ const declaration = z
     }),
   })
   .superRefine((at, context) => {
-    if ((at.exporter === undefined) === (at.receiver === undefined))
-      context.addIssue(refuse("invalid_value", "must have either exporter or receiver"));
+    if ([at.exporter, at.receiver, at.service].filter((it) => it !== undefined).length !== 1)
+      context.addIssue(refuse("invalid_value", "must have either exporter, receiver or service"));
+    if (at.service !== undefined && (at.growth ?? at.abandonState) !== undefined)
+      context.addIssue(refuse("invalid_value", "must have only drop for a service"));
     const hasAmount = at.drop !== undefined || at.growth !== undefined || at.abandonState === true;
     if (hasAmount === (at.forecast !== undefined))
       context.addIssue(refuse("invalid_value", "must have drop, growth or abandonState, or else forecast"));
@@ -92,6 +104,7 @@ export function keyOfDeclaration({ forecast: own, ...it }: Declaration): string 
     it.reason,
     ...figures,
     ...state,
+    ...(it.service === undefined ? [] : [it.service]),
   ]);
 }
 

@@ -18,6 +18,7 @@ import { PromotionChain } from "./promotion-chain.tsx";
 import { ThroughputChart } from "./throughput-chart.tsx";
 import { VersionChart } from "./version-chart.tsx";
 import css from "./fleet-page.module.css";
+import { FleetServices } from "../flow/services.tsx";
 
 export function FleetOverview({ fleet }: { fleet: Fleet }) {
   const { name, agents, promotion } = fleet;
@@ -34,6 +35,7 @@ export function FleetOverview({ fleet }: { fleet: Fleet }) {
   return (
     <>
       <FleetFlow name={name} />
+      <FleetServices name={name} />
       <ThroughputChart fleet={fleet} />
       <Summary fleet={fleet} />
       {fleet.leftOut.length > 0 && (

@@ -10,6 +10,8 @@ import type {
 } from "../../../../src/domain/api-schemas/flow-graph.ts";
 import { get } from "../../api/api.ts";
 import { fleetPath } from "../fleets/fleet-links.ts";
+import type { z } from "zod";
+import type { fleetFlow } from "../../../../src/domain/api-schemas/data-flow.ts";
 
 export type { FleetFlowGraphs, FlowGraph, FlowMap };
 export type { FlowAnswer, FlowVerdict, GraphComponent } from "../../../../src/domain/api-schemas/flow-graph.ts";
@@ -27,6 +29,15 @@ export const readFleetGraphs = (name: string) =>
     queryKey: ["fleet-flow-graph", name],
     ...POLLED,
     queryFn: ({ signal }) => get<FleetFlowGraphs>(`${fleetPath(name)}/flow-graph`, signal),
+  });
+
+/** Hosts report once a minute. */
+export const readFleetRates = (name: string) =>
+  queryOptions({
+    queryKey: ["fleet-flow", name],
+    ...POLLED,
+    refetchInterval: 30_000,
+    queryFn: ({ signal }) => get<z.output<typeof fleetFlow>>(`${fleetPath(name)}/flow`, signal),
   });
 
 export const readHostGraph = (uid: string) =>

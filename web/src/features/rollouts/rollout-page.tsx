@@ -27,6 +27,7 @@ import { RolloutState } from "./rollout-state.tsx";
 import { displayState, hasAnalysis } from "./rollout-text.ts";
 import { Timeline } from "./timeline/timeline.tsx";
 import css from "./rollout.module.css";
+import { RolloutServices } from "../flow/services.tsx";
 
 /** Loaded on demand, so that the state and the controls do not wait for the syntax highlighter. */
 const RolloutChanges = onDemand("changes", async () => (await import("../changes/rollout-changes.tsx")).RolloutChanges);
@@ -120,6 +121,7 @@ function Loaded({ rollout, asOf }: { rollout: Rollout; asOf: ReactNode }) {
 
 const Evidence = ({ rollout }: { rollout: Rollout }) => (
   <>
+    <RolloutServices services={rollout.services} />
     {rollout.checksDataFlow && rollout.kind === "change" && (
       <Card id="data-flow" title="Data flow">
         <DataFlow rollout={rollout} />

@@ -63,6 +63,7 @@ export function approvalWarnings(rollout: Rollout): string[] {
   const wave = waves.find(({ state }) => state === "waiting_approval");
   return [
     rollout.delivery?.verdict === "losing" && "Updated hosts are losing data.",
+    ...(rollout.warnings ?? []).map((text) => `${text}.`),
     ...(rollout.forecasts ?? []).flatMap(({ lostServices, signal, exporter }) =>
       lostServices === undefined
         ? []

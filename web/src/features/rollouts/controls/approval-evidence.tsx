@@ -41,6 +41,7 @@ export function ApprovalEvidence({ rollout, wave, onReady }: Props) {
         <Part title="Progress so far">
           <ProgressBar label="Hosts" of={rollout} legend />
           {rollout.delivery !== undefined && <Delivery rollout={rollout} delivery={rollout.delivery} />}
+          {rollout.services !== undefined && <p className="break">{rollout.services.message}</p>}
           {verdict !== undefined && (
             <p>
               <Badge state={verdict.state} label={`Data flow: ${verdict.text}`} />

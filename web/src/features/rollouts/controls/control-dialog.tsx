@@ -22,6 +22,7 @@ import {
 import { RollbackPreview } from "./rollback-preview.tsx";
 import { useSendControl } from "./use-send-control.ts";
 import css from "../../../ui/styles/dialog.module.css";
+import { AcceptLoss } from "./accept-loss.tsx";
 
 /** Loaded on demand to keep the diff viewer out of the overview's bundle. Pause, abort and rollback do not need it. */
 const ApprovalEvidence = onDemand(
@@ -45,7 +46,8 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
   const [seen, setSeen] = useState(() => fingerprint(rollout, name));
   const [reason, setReason] = useState("");
   const [isReady, setIsReady] = useState(name !== "approve");
-  const request = useSendControl({ fleet: rollout.fleet, n: rollout.n, name, wave }, onClose);
+  const [acceptLoss, setAcceptLoss] = useState<string[]>([]);
+  const request = useSendControl({ fleet: rollout.fleet, n: rollout.n, name, wave, acceptLoss }, onClose);
   const isSending = request.sentAt !== undefined;
   const hasChanged = name !== "pause" && !isSending && fingerprint(rollout, name) !== seen;
   const isDisabled = !isReady || isSending || hasChanged || disabledReason !== null;
@@ -61,6 +63,7 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
     <Dialog title={title} onClose={onClose} wide={name === "approve"}>
       <form onSubmit={submit}>
         <Consequences rollout={rollout} control={control} wave={wave} onReady={setIsReady} />
+        {name === "resume" && <AcceptLoss lost={rollout.services?.lost ?? []} accepted={acceptLoss} onChange={setAcceptLoss} />}
         <Reason isRequired={needsReason} value={reason} onChange={setReason} />
         {hasChanged && <Changed rollout={rollout} onAcknowledge={() => setSeen(fingerprint(rollout, name))} />}
         {disabledReason !== null && !isSending && (
@@ -74,7 +77,7 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
           {request.sentAt !== undefined && <Waiting since={request.sentAt} />}
           {request.error !== "" && <span ref={reveal}>{request.error}</span>}
         </p>
-        <DialogButtons aside={<Copy what="as myrctl" text={asCommand(rollout, name, reason, wave)} />}>
+        <DialogButtons aside={<Copy what="as myrctl" text={asCommand(rollout, name, reason, wave, acceptLoss)} />}>
           <button type="button" data-autofocus={startsOnCancel} onClick={onClose}>
             Cancel
           </button>
@@ -114,6 +117,8 @@ function Consequences({ rollout, control, wave, onReady }: ConsequencesProps) {
           {rollout.reason}
         </Callout>
       )}
+      {name === "resume" && rollout.services !== undefined && <p className="break">{rollout.services.message}</p>}
+      {name === "resume" && rollout.warnings?.map((text) => (<Callout key={text} tone="act" title="This change may drop more than intended">{text}</Callout>))}
       <p>
         {name === "rollback" ? ROLLBACK_EFFECT : effect} <span className="muted">{UNDO_HINTS[name]}</span>
       </p>

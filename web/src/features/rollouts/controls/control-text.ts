@@ -1,5 +1,6 @@
 /** The text of a control's button and dialog. */
 import type { ControlAnswer, ControlName, Rollout } from "../../../api/api-types.ts";
+import { shellWord } from "../../../../../src/domain/shell-word.ts";
 
 export const CONTROL_LABELS: Record<ControlName, string> = {
   approve: "Approve",
@@ -62,7 +63,14 @@ export function answerText(status: number, { changed, message, waiting }: Contro
 }
 
 /** The equivalent command, with the reason quoted for a shell. */
-export function asCommand(of: { fleet: string; n: number }, name: string, reason: string, wave?: string): string {
+export function asCommand(
+  of: { fleet: string; n: number },
+  name: string,
+  reason: string,
+  wave?: string,
+  acceptLoss: readonly string[] = [],
+): string {
+  const accepted = acceptLoss.map((it) => ` --accept-loss ${shellWord(it)}`).join("");
   const quoted = reason.trim() === "" ? "" : ` --reason '${reason.trim().replaceAll("'", `'\\''`)}'`;
-  return `myrctl rollouts ${name} ${of.fleet}/${of.n}${wave === undefined ? "" : ` --wave ${wave}`}${quoted}`;
+  return `myrctl rollouts ${name} ${of.fleet}/${of.n}${wave === undefined ? "" : ` --wave ${wave}`}${accepted}${quoted}`;
 }

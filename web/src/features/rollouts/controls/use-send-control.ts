@@ -7,7 +7,7 @@ import { serverNow } from "../../../app/clock.ts";
 import { recordResult } from "./control-results.tsx";
 import { answerText, CONTROL_LABELS } from "./control-text.ts";
 
-type Request = { fleet: string; n: number; name: ControlName; wave: string | undefined };
+type Request = { fleet: string; n: number; name: ControlName; wave: string | undefined; acceptLoss: string[] };
 type Sender = {
   /** Set while a request has no answer. */
   sentAt: number | undefined;
@@ -17,7 +17,7 @@ type Sender = {
   send: (reason: string) => Promise<void>;
 };
 
-export function useSendControl({ wave, ...control }: Request, onAccepted: () => void): Sender {
+export function useSendControl({ wave, acceptLoss, ...control }: Request, onAccepted: () => void): Sender {
   const { fleet, n, name } = control;
   const [idempotencyKey] = useState(newIdempotencyKey);
   const [sentAt, setSentAt] = useState<number>();
@@ -37,7 +37,11 @@ export function useSendControl({ wave, ...control }: Request, onAccepted: () => 
     setError("");
     isWaiting.current = true;
     try {
-      const body = { ...(reason !== "" && { reason }), ...(wave !== undefined && { wave }) };
+      const body = {
+        ...(reason !== "" && { reason }),
+        ...(wave !== undefined && { wave }),
+        ...(acceptLoss.length > 0 && { acceptLoss }),
+      };
       const answer = await sendControl(control, body, idempotencyKey);
       isWaiting.current = false;
       recordResult(control, name, answerText(answer.status, answer.body), true);

@@ -1,0 +1,179 @@
+/** Compares each service of a changed host with its own past. The rules in rules/services.ts act on the results. */
+import { MIN_ITEMS } from "../gate/baseline.ts";
+import type { ComparisonSamples } from "../gate/comparison-hosts.ts";
+import { measuredDrop, serviceDrop } from "../gate/flow-policy.ts";
+import { rareWaitMs } from "../gate/timing.ts";
+import { covers, sumOf, type Ledger } from "../ledger.ts";
+import type { HostScene } from "../rules/scene.ts";
+import { SIGNALS } from "../summary.ts";
+import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "./baseline.ts";
+import { createElsewhere } from "./elsewhere.ts";
+import { outletsOf, type Outlet } from "./outlets.ts";
+import { serviceKey, worstFirst, type ServiceResult } from "./result.ts";
+
+/** A service with no longer pauses is regular. */
+const REGULAR_MS = 120_000;
+/** So many items that come at random are all missing only once in 20,000 times. */
+const MISSED_ITEMS = 10;
+
+type Case = {
+  habit: ServiceHabit;
+  outlet: Outlet;
+  host: HostScene;
+  earlier: ServiceResult | undefined;
+  /** Another host delivers the service with this change. */
+  isProved: boolean;
+  /** The share of its items that it should still have. */
+  kept: number;
+  elsewhere: ReturnType<typeof createElsewhere>;
+};
+type Verdict = Pick<ServiceResult, "state" | "basis" | "drop" | "exporter">;
+
+/** The configuration counts, and items pass, but no count reaches the updater. */
+export const hasLostCounts = ({ sum, total }: Ledger): boolean =>
+  sum?.services?.groups.length === 0 &&
+  SIGNALS.map((it) => total.signals[it]).some(
+    ({ accepted, filtered, exporters }) => accepted > filtered && sumOf([...exporters.values()], (it) => it.sent) > 0,
+  );
+
+/** Undefined if the host counts neither before nor after the change. `proved`: the keys that changed hosts deliver. */
+export function compareServices(
+  host: HostScene,
+  others: readonly ComparisonSamples[],
+  proved: ReadonlySet<string> = new Set(),
+): ServiceResult[] | undefined {
+  const [{ baseline, check, ledger, policy }, now] = [host, host.ledger.sum?.services];
+  const past = baseline.services;
+  if (now === undefined || hasLostCounts(ledger)) return withoutCounts(host);
+  const earlier = new Map(check.services?.map((it) => [serviceKey(it), it]));
+  const elsewhere = createElsewhere(others, check.fromMs ?? host.changedMs);
+  // With other identifying attributes, the same data has other names.
+  const isComparable = ({ name }: ServiceHabit): boolean =>
+    !lacksName(name, past?.attributes.join() === now.attributes.join() ? [] : (past?.attributes ?? []));
+  const compared = (past === undefined ? [] : outletsOf(past, now, host)).flatMap((outlet) =>
+    outlet.before.services.map((habit): ServiceResult => {
+      const [id, count] = [{ signal: outlet.before.signal, name: habit.name }, countOf(habit, outlet, host)];
+      const [key, drop] = [serviceKey(id), serviceDrop(policy, id, outlet.ids)];
+      const kept = Math.min(outlet.kept, 1 - drop);
+      const at = { habit, outlet, host, elsewhere, kept, earlier: earlier.get(key), isProved: proved.has(key) };
+      const verdict: Verdict = !isComparable(habit)
+        ? { state: count > 0 ? "delivered" : "unknown" }
+        : count > 0
+          ? evaluateAmount(count, at)
+          : evaluateSilence(at);
+      return { ...id, before: habit.rate, after: rateOf(count, ledger.total.ms), ...verdict };
+    }),
+  );
+  const added = now.groups.flatMap(({ signal, counts }) =>
+    counts.map(({ name, count }): ServiceResult => {
+      return {
+        signal,
+        name,
+        state: "delivered",
+        before: past === undefined ? null : 0,
+        after: rateOf(count, ledger.total.ms),
+      };
+    }),
+  );
+  return oneEach([...compared.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
+}
+
+const oneEach = (all: readonly ServiceResult[]): ServiceResult[] =>
+  [...Map.groupBy(all, serviceKey).values()].flatMap((it) => it.slice(0, 1));
+
+/** A loss does not end because the counts do. */
+function withoutCounts({ baseline, check, policy }: HostScene): ServiceResult[] | undefined {
+  const lost = (check.services ?? []).filter((it) => it.drop !== undefined && serviceDrop(policy, it, []) < it.drop);
+  const all = baseline.services?.groups.flatMap(({ signal, services }) =>
+    services.map(({ name, rate }): ServiceResult => ({ signal, name, state: "unknown", before: rate, after: null })),
+  );
+  return all && oneEach([...lost, ...all]);
+}
+
+/** A service that has left its exporter for one that did not have it is rerouted, not lost. */
+function countOf({ name }: ServiceHabit, { counts, all, before }: Outlet, { baseline, change }: HostScene): number {
+  const own = counts.get(name);
+  if (own !== undefined) return own;
+  const had = (id: string): boolean => {
+    const was = change.outputs.find((it) => it.signal === before.signal && it.after?.id === id)?.before?.id ?? id;
+    const groups = baseline.services?.groups.filter((it) => it.signal === before.signal && it.exporters.includes(was));
+    return groups?.some((it) => it.services.some((one) => one.name === name)) === true;
+  };
+  return Math.max(0, ...[...all].map(([id, it]) => (it.has(name) && !had(id) ? (it.get(name) ?? 0) : 0)));
+}
+
+/** How long the service must be silent before that means anything. Infinite for a rare one. */
+function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, kept }: Case): number {
+  if (pauseMs === null || 3 * pauseMs > rareWaitMs(policy)) return Infinity;
+  // A sampler keeps or drops whole traces.
+  const thinnedMs =
+    kept > 0.9 ? 0 : ((outlet.before.signal === "traces" ? 10 : 1) * 1000 * MISSED_ITEMS * (1 - kept)) / (rate * kept);
+  if (thinnedMs > 2 * rareWaitMs(policy)) return Infinity;
+  return Math.max(policy.windowMs, Math.min(rareWaitMs(policy), Math.max(3 * pauseMs, thinnedMs)) + outlet.lagMs);
+}
+
+/** A restart moves such senders to other hosts. */
+const hasRemoteSenders = ({ baseline }: HostScene): boolean =>
+  baseline.offered?.senders?.some(({ remote }) => remote > 0) === true;
+
+function hasMoved({ habit, outlet, host, earlier, elsewhere }: Case, lostRate: number): boolean {
+  if (earlier?.state === "moved") return true;
+  const { hasAppeared, gainedRate } = elsewhere(outlet.before.signal, habit.name);
+  // Noise on other hosts must not end a loss.
+  return hasAppeared || (earlier?.basis === undefined && hasRemoteSenders(host) && gainedRate >= lostRate / 2);
+}
+
+function evaluateSilence(at: Case): Verdict {
+  const { habit, outlet, host, earlier, isProved } = at;
+  const [{ ms, signals }, { signal, unnamedRate }] = [host.ledger.total, outlet.before];
+  if (at.kept === 0) return { state: "accepted" };
+  const [missing, wasLost] = [Math.max(1, (habit.rate * at.kept * ms) / 2000), earlier?.drop === 1];
+  const isRegular = (habit.pauseMs ?? Infinity) <= REGULAR_MS && host.age !== "old";
+  const isUnnamed = outlet.isTouched && outlet.unnamed >= Math.max(missing, (unnamedRate * ms) / 1000);
+  const isCounted = isUnnamed || outlet.dropped >= missing;
+  const isSuspect =
+    isCounted || outlet.mayCut || (outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing);
+  const isOdd = isRegular && outlet.isTouched && !isProved && !hasRemoteSenders(host) && signals[signal].accepted > 0;
+  const isExcused = isProved && !isCounted && (hasRemoteSenders(host) || !isRegular || !isSuspect);
+  const waitMs = wasLost ? 0 : isSuspect || isOdd ? quietMs(at) : Infinity;
+  if (isExcused || waitMs === Infinity) return { state: "unknown" };
+  if (!covers(ms, waitMs)) return { state: isProved ? "unknown" : "awaited" };
+  const [state, exporter = ""] = [isUnnamed ? "unnamed" : "silent", outlet.ids.at(-1)] as const;
+  if ([...outlet.all.values()].some((it) => it.has(habit.name))) return { state, exporter, basis: "silence", drop: 1 };
+  if (!isUnnamed && hasMoved(at, habit.rate)) return { state: "moved" };
+  const hasEnded = earlier?.state === "ended" || at.elsewhere(signal, habit.name).silentMs >= waitMs / 2;
+  if (hasEnded && !wasLost && !isUnnamed) return { state: "ended" };
+  return {
+    state,
+    basis: isCounted && isRegular && !outlet.hasRest ? "count" : isProved && !isUnnamed ? "host" : "silence",
+    drop: 1,
+  };
+}
+
+function evaluateAmount(count: number, at: Case): Verdict {
+  const { habit, outlet, host, earlier, isProved } = at;
+  const { ms } = host.ledger.total;
+  const [least, usual] = [(habit.lowRate * at.kept * Math.max(0, ms - outlet.lagMs)) / 2000, (habit.rate * ms) / 1000];
+  const isRenamed = outlet.isTouched && outlet.unnamed + outlet.renamed >= least;
+  // A gateway's share of a service changes with each restart.
+  const mayFall =
+    isRenamed ||
+    (outlet.mayThin && (!hasRemoteSenders(host) || host.ledger.total.signals[outlet.before.signal].filtered >= least));
+  const isDue = host.age === "current" && covers(ms, Math.max(quietMs(at), habit.isEven ? 0 : LEVEL_MS));
+  // A few items do not end a silence that has held the rollout.
+  const stays =
+    earlier?.basis !== undefined && recentCount(at) < (habit.lowRate * at.kept * host.ledger.recent.ms) / 2000;
+  if (count >= least || least < MIN_ITEMS || !mayFall || !(earlier?.basis === undefined ? isDue : stays))
+    return { state: "delivered" };
+  if (hasMoved(at, habit.rate * at.kept)) return { state: "moved" };
+  return { state: "fell", basis: isProved ? "host" : "silence", drop: measuredDrop(count, usual) };
+}
+
+const recentCount = ({ habit, outlet, host }: Case): number =>
+  sumOf(
+    host.ledger.samples.flatMap((it) => it.services?.groups ?? []),
+    ({ signal, exporters, counts }) =>
+      signal === outlet.before.signal && exporters.some((id) => outlet.ids.includes(id))
+        ? (counts.find((it) => it.name === habit.name)?.count ?? 0)
+        : 0,
+  );

@@ -1,0 +1,115 @@
+/** For each exporter that had services before a change: what it gets now, and how the change could have lost some. */
+import { isLocalExporter } from "../components.ts";
+import { pairOf, successorsOf } from "../gate/flow-change.ts";
+import { keptShare } from "../gate/routes.ts";
+import { deliveringExporters, ratio, sumOf } from "../ledger.ts";
+import type { Scene } from "../rules/scene.ts";
+import type { Signal } from "../summary.ts";
+import { lacksName, unnamedIn, type GroupBaseline, type ServicesBaseline } from "./baseline.ts";
+import { itemsIn, type ServiceCounts, type ServiceGroup } from "./counts.ts";
+
+type Counts = ReadonlyMap<string, number>;
+export type Outlet = {
+  before: GroupBaseline;
+  /** The exporter's IDs before and after the change. */
+  ids: readonly string[];
+  /** Items of each service since the change: at this exporter, and at each exporter of the signal. */
+  counts: Counts;
+  all: ReadonlyMap<string, Counts>;
+  /** The share of its items that the exporter still gets, or is declared to get. */
+  kept: number;
+  /** How long the new configuration may hold items back. */
+  lagMs: number;
+  /** Items that a processor has dropped, although it dropped none before and no drop is declared. */
+  dropped: number;
+  /** Items beyond the usual that have no name, and items with a name that is new. */
+  unnamed: number;
+  renamed: number;
+  /** Some services are only summed, and a missing one may be among them. */
+  hasRest: boolean;
+  isTouched: boolean;
+  /** The change edits what is received, or a path that drops items. */
+  mayThin: boolean;
+  /** It can end a service, also by a new version or by what it does to scrapes. */
+  mayCut: boolean;
+};
+
+export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
+  const sums = new Map<string, number>();
+  for (const { counts } of groups) for (const { name, count } of counts) sums.set(name, count + (sums.get(name) ?? 0));
+  return sums;
+}
+
+export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: Scene): Outlet[] {
+  const known = new Set(earlier.groups.flatMap((it) => it.services.map(({ name }) => name)));
+  return earlier.groups.flatMap((before) =>
+    deliveringExporters(before.exporters).map((id): Outlet => {
+      const [{ signal }, { change, ledger, policy }] = [before, scene];
+      const pair = pairOf(change.outputs, signal, id);
+      const ids = pair === undefined ? [id] : successorsOf(change, pair).map((it) => it.id);
+      const isReal = (it: string): boolean => isLocalExporter(id) || !isLocalExporter(it);
+      const real = now.groups.filter((it) => it.signal === signal && it.exporters.some(isReal));
+      const at = (some: readonly string[]) => real.filter((it) => it.exporters.some((one) => some.includes(one)));
+      // The rules for totals find an exporter that gets nothing. Its services are lost only if no other one has them.
+      const own = at(ids).length > 0 ? at(ids) : real;
+      const usual = (key: "rate" | "unnamedRate"): number =>
+        sumOf(earlier.groups, (it) => (it.signal === signal && it.exporters.includes(id) ? it[key] : 0)) *
+        (ledger.total.ms / 1000);
+      const route = scene.routes.find((it) => it.of.signal === signal && it.before?.id === id);
+      const [counts, declared] = [countsIn(own), route === undefined ? 1 : keptShare(route, policy)];
+      const isNew = (name: string): boolean => !known.has(name) && !lacksName(name, now.attributes);
+      return {
+        before,
+        ids: [id, ...ids],
+        counts,
+        all: new Map(real.flatMap((it) => it.exporters.filter(isReal)).map((it) => [it, countsIn(at([it]))])),
+        kept: Math.min(declared || 1, ratio(sumOf(own, itemsIn), usual("rate")) || 1),
+        lagMs: 2 * (route?.delayMs ?? 0) + (route?.warmUpMs ?? 0) + slowedScrapeMs(signal, scene),
+        dropped: declared < 1 ? 0 : newDrops(signal, scene),
+        unnamed: sumOf(own, (it) => unnamedIn(it, now.attributes)) - usual("unnamedRate"),
+        renamed: sumOf([...counts], ([name, count]) => (isNew(name) ? count : 0)),
+        hasRest: own.some(({ rest }) => rest > 0),
+        ...editsOf(signal, id, scene),
+      };
+    }),
+  );
+}
+
+function editsOf(signal: Signal, id: string, scene: Scene): Pick<Outlet, "isTouched" | "mayThin" | "mayCut"> {
+  const { change } = scene;
+  const pair = pairOf(change.outputs, signal, id);
+  if (pair?.before == null || pair.after === null) return { isTouched: true, mayThin: false, mayCut: true };
+  const { before, after, isTouched = true } = pair;
+  const isReceiverEdited = change.inputs.some(
+    (it) => it.signal === signal && it.isChanged && before.inputs.includes(it.before?.id ?? ""),
+  );
+  const isRewired = (after.paths ?? 0) < (before.paths ?? 0) || before.inputs.some((it) => !after.inputs.includes(it));
+  const drops = isTouched && (after.isSelective === true || scene.ledger.total.signals[signal].filtered > 0);
+  const isEdited = isReceiverEdited || isRewired || drops;
+  return {
+    isTouched: isTouched || change.isComplete !== true,
+    mayThin: isEdited && slowedScrapeMs(signal, scene) === 0,
+    mayCut: isEdited || change.isComplete !== true,
+  };
+}
+
+/** Twice the longest scrape interval that the change introduces. */
+const slowedScrapeMs = (signal: Signal, { change }: Scene): number =>
+  Math.max(
+    0,
+    ...change.inputs.flatMap(({ before, after, ...it }) => {
+      if (it.signal !== signal || after === null) return [];
+      const [was, is] = [before?.jobsMs ?? [before?.everyMs ?? 0], after.jobsMs ?? [after.everyMs]];
+      const atLeast = (all: readonly number[], ms: number): number => all.filter((one) => one >= ms).length;
+      return is.filter((ms) => ms > Math.min(...was) && atLeast(is, ms) > atLeast(was, ms)).map((ms) => 2 * ms);
+    }),
+  );
+
+function newDrops(signal: Signal, { baseline, change, ledger }: Scene): number {
+  const { processors } = ledger.total.signals[signal];
+  const usual = baseline.signals.find((it) => it.signal === signal)?.processors?.filter((it) => it.dropped.mean > 0);
+  const isSplit = change.outputs.some((it) => it.signal === signal && (it.after?.paths ?? 0) > (it.before?.paths ?? 0));
+  // A renamed processor drops what it did before, and a parallel pipeline carries what the other one drops.
+  if (usual === undefined || isSplit || usual.some(({ id }) => !processors.has(id))) return 0;
+  return sumOf([...processors], ([id, it]) => (usual.some((one) => one.id === id) ? 0 : it.incoming - it.outgoing));
+}

@@ -1,0 +1,70 @@
+/** What a change has done to one service's signal on one host. Stored as JSON with the host's check. */
+import type { Allowance } from "../gate/flow-policy.ts";
+import type { Signal } from "../summary.ts";
+
+/**
+ * Worst first. `unnamed`: its data arrives without its name. `fell`: it sends far less than the change may drop.
+ * `awaited`: its silence is still normal. `unknown`: it was not seen, and the change is not blamed. `moved`: other hosts
+ * have gained it. `ended`: it is silent on unchanged hosts too.
+ */
+export const SERVICE_STATES = [
+  "silent",
+  "unnamed",
+  "fell",
+  "accepted",
+  "awaited",
+  "unknown",
+  "moved",
+  "ended",
+  "delivered",
+] as const;
+export type ServiceState = (typeof SERVICE_STATES)[number];
+
+export const SERVICE_LABELS: Readonly<Record<ServiceState, string>> = {
+  silent: "Silent",
+  unnamed: "Lost its name",
+  fell: "Mostly lost",
+  accepted: "Loss accepted",
+  awaited: "Not seen yet",
+  unknown: "Unknown",
+  moved: "Moved to other hosts",
+  ended: "Silent on unchanged hosts too",
+  delivered: "Reaches the exporters",
+};
+
+export type ServiceResult = {
+  signal: Signal;
+  name: string;
+  state: ServiceState;
+  /** Items per second. Null if the host did not count then. */
+  before: number | null;
+  after: number | null;
+  /** Set if other exporters still get the service. */
+  exporter?: string;
+  /** For a loss. `count`: the collector's own counts show where the items went. `host`: other changed hosts deliver it. */
+  basis?: "count" | "silence" | "host";
+  /** For a loss: the share that accepting it allows. */
+  drop?: number;
+};
+
+export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>
+  `service ${signal} ${name}`;
+
+export const isServiceKey = (key: string): boolean => key.startsWith("service ");
+
+/** The losses that a user must accept by name. */
+export const lostOf = (results: readonly ServiceResult[] = []): ServiceResult[] =>
+  results.filter(({ basis }) => basis === "count" || basis === "silence");
+
+export const allowanceOf = ({ signal, name, drop = 1 }: ServiceResult): Allowance => ({
+  of: "service",
+  signal,
+  component: name,
+  drop,
+});
+
+export const servicesIn = (allowances: readonly Allowance[]): string[] =>
+  [...new Set(allowances.flatMap(({ of, component = "" }) => (of === "service" ? component : [])))].toSorted();
+
+export const worstFirst = (a: Pick<ServiceResult, "state">, b: Pick<ServiceResult, "state">): number =>
+  SERVICE_STATES.indexOf(a.state) - SERVICE_STATES.indexOf(b.state);
