@@ -94,6 +94,8 @@ export function frame(it: Rollout, live: Freshness, look: Look): string[] {
     "",
     line(`Hosts:     ${countsText(it)}`),
     ...(it.delivery === undefined ? [] : [line(`Delivery:  ${it.delivery.message}`)]),
+    ...(it.services === undefined ? [] : [line(`Services:  ${it.services.message}`)]),
+    ...(it.warnings ?? []).map((text) => line(`Warning:   ${text}`)),
     ...flow.map((text, at) =>
       line(`${at === 0 ? "Data flow:" : "          "} ${isUnicode ? text : text.replaceAll("→", "->")}`),
     ),

@@ -51,6 +51,7 @@ type ControlOptions = {
   on?: ShownRollout | undefined;
   isWhole?: boolean;
   reapply?: true;
+  acceptLoss?: string[];
   /** When a delayed control was sent. */
   sentMs?: number;
 };

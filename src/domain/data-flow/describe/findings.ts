@@ -139,7 +139,8 @@ export function describeVerdict(first: GateFinding, all: readonly GateFinding[])
   if (first.rule === "blind_exporter") return `${BLIND_CHANGE}: ${describeFinding(first)}; check the backend yourself`;
   const same = signalsOf(first, all).filter((it) => it !== first.site.signal);
   // An exporter or a rate shows only the effect of what the collector discards.
-  const cause = all.find((it) => it !== first && ["requests_rejected", "traces_evicted"].includes(it.rule));
+  const causes = ["requests_rejected", "traces_evicted", ...(isServiceLoss(first) ? ["processor_drops"] : [])];
+  const cause = all.find((it) => it !== first && causes.includes(it.rule));
   const held = all.find(
     (it) => first.action === "outage" && it.action === "hold" && it.sinceMs < first.sinceMs && it.rule !== first.rule,
   );

@@ -98,7 +98,9 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   const next = { ...settle(check, state, says), error, stream: streamOf(first.site) };
   if (state === "backend") return { ...next, allowances: [] };
   if (state === "unconfirmed") return { ...next, allowances: acceptable(found), cause: causeOf(found) };
-  const allowances = largest(found.flatMap((it) => it.allowances ?? []));
+  // A service can decide before the total is firm. The same resume must accept both.
+  const accepted = found.some(isServiceLoss) ? [...found, ...findings.filter(isCountedLoss)] : found;
+  const allowances = largest(accepted.flatMap((it) => it.allowances ?? []));
   return { ...next, allowances, harm: describeHarm(first, findings) };
 }
 

@@ -26,6 +26,8 @@ export type ServicesBaseline = { attributes: readonly string[]; groups: GroupBas
 const MINUTE_MS = 60_000;
 export const LEVEL_MS = 5 * MINUTE_MS;
 const RECENT_MS = 30 * MINUTE_MS;
+/** With longer pauses, the longest wait for a service would prove nothing. */
+const RARE_MS = 20 * MINUTE_MS;
 /** A service that has sent for less than this may be a job, which ends by itself. */
 const SETTLED_MS = 10 * MINUTE_MS;
 
@@ -135,7 +137,9 @@ function usualPauseMs(seen: readonly Sighting[], endMs: number): number | null {
   const forMs = last.toMs - first.fromMs;
   if (!covers(forMs, Math.min(SETTLED_MS, endMs / 2))) return null;
   // One that had stopped before the change cannot be missed after it.
-  if (endMs - last.toMs > 2 * Math.max(LEVEL_MS / 10, ...pauses.map(({ ms }) => ms))) return null;
+  if (endMs - last.toMs > 2 * Math.max(MINUTE_MS / 2, ...pauses.map(({ ms }) => ms))) return null;
   // One earlier outage must not make a regular service look rare.
-  return longest(RECENT_MS) <= LEVEL_MS ? Math.min(SETTLED_MS, longest(Infinity)) : longest(Infinity);
+  return longest(RECENT_MS) <= LEVEL_MS || longest(2 * RECENT_MS) <= RARE_MS
+    ? Math.min(RARE_MS, longest(Infinity))
+    : longest(Infinity);
 }

@@ -23,7 +23,8 @@ type Case = {
   earlier: ServiceResult | undefined;
   /** Another host delivers the service with this change. */
   isProved: boolean;
-  /** The share of its items that it should still have. */
+  /** The share of its items that it may lose by name, and the share that it should still have. */
+  drop: number;
   kept: number;
   elsewhere: ReturnType<typeof createElsewhere>;
 };
@@ -55,7 +56,7 @@ export function compareServices(
       const [id, count] = [{ signal: outlet.before.signal, name: habit.name }, countOf(habit, outlet, host)];
       const [key, drop] = [serviceKey(id), serviceDrop(policy, id, outlet.ids)];
       const kept = Math.min(outlet.kept, 1 - drop);
-      const at = { habit, outlet, host, elsewhere, kept, earlier: earlier.get(key), isProved: proved.has(key) };
+      const at = { habit, outlet, host, elsewhere, drop, kept, earlier: earlier.get(key), isProved: proved.has(key) };
       const verdict: Verdict = !isComparable(habit)
         ? { state: count > 0 ? "delivered" : "unknown" }
         : count > 0
@@ -103,12 +104,13 @@ function countOf({ name }: ServiceHabit, { counts, all, before }: Outlet, { base
 }
 
 /** How long the service must be silent before that means anything. Infinite for a rare one. */
-function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, kept }: Case): number {
-  if (pauseMs === null || 3 * pauseMs > rareWaitMs(policy)) return Infinity;
+function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: Case): number {
+  const kept = Math.min(outlet.passed, 1 - drop);
+  if (pauseMs === null || 1.5 * pauseMs > rareWaitMs(policy)) return Infinity;
   // A sampler keeps or drops whole traces.
   const thinnedMs =
     kept > 0.9 ? 0 : ((outlet.before.signal === "traces" ? 10 : 1) * 1000 * MISSED_ITEMS * (1 - kept)) / (rate * kept);
-  if (thinnedMs > 2 * rareWaitMs(policy)) return Infinity;
+  if (thinnedMs > 5 * rareWaitMs(policy)) return Infinity;
   return Math.max(policy.windowMs, Math.min(rareWaitMs(policy), Math.max(3 * pauseMs, thinnedMs)) + outlet.lagMs);
 }
 

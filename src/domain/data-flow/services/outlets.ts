@@ -1,8 +1,8 @@
 /** For each exporter that had services before a change: what it gets now, and how the change could have lost some. */
-import { isLocalExporter } from "../components.ts";
+import { isLimiter, isLocalExporter, warmsUp } from "../components.ts";
 import { pairOf, successorsOf } from "../gate/flow-change.ts";
 import { keptShare } from "../gate/routes.ts";
-import { deliveringExporters, ratio, sumOf } from "../ledger.ts";
+import { acceptedBy, deliveringExporters, exportedBy, ratio, sumOf } from "../ledger.ts";
 import type { Scene } from "../rules/scene.ts";
 import type { Signal } from "../summary.ts";
 import { lacksName, unnamedIn, type GroupBaseline, type ServicesBaseline } from "./baseline.ts";
@@ -18,6 +18,8 @@ export type Outlet = {
   all: ReadonlyMap<string, Counts>;
   /** The share of its items that the exporter still gets, or is declared to get. */
   kept: number;
+  /** The same per accepted item, so that it does not vary with the traffic. */
+  passed: number;
   /** How long the new configuration may hold items back. */
   lagMs: number;
   /** Items that a processor has dropped, although it dropped none before and no drop is declared. */
@@ -57,13 +59,18 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         (ledger.total.ms / 1000);
       const route = scene.routes.find((it) => it.of.signal === signal && it.before?.id === id);
       const [counts, declared] = [countsIn(own), route === undefined ? 1 : keptShare(route, policy)];
+      const kept = ratio(sumOf(own, itemsIn), usual("rate"));
       const isNew = (name: string): boolean => !known.has(name) && !lacksName(name, now.attributes);
       return {
         before,
         ids: [id, ...ids],
         counts,
         all: new Map(real.flatMap((it) => it.exporters.filter(isReal)).map((it) => [it, countsIn(at([it]))])),
-        kept: Math.min(declared || 1, ratio(sumOf(own, itemsIn), usual("rate")) || 1),
+        kept: Math.min(declared || 1, kept || 1),
+        passed: Math.min(
+          declared || 1,
+          ratio(kept * (route?.of.rate ?? 0) * ledger.total.ms, 1000 * ledger.total.signals[signal].accepted) || 1,
+        ),
         lagMs: 2 * (route?.delayMs ?? 0) + (route?.warmUpMs ?? 0) + slowedScrapeMs(signal, scene),
         dropped: declared < 1 ? 0 : newDrops(signal, scene),
         unnamed: sumOf(own, (it) => unnamedIn(it, now.attributes)) - usual("unnamedRate"),
@@ -84,12 +91,16 @@ function editsOf(signal: Signal, id: string, scene: Scene): Pick<Outlet, "isTouc
     (it) => it.signal === signal && it.isChanged && before.inputs.includes(it.before?.id ?? ""),
   );
   const isRewired = (after.paths ?? 0) < (before.paths ?? 0) || before.inputs.some((it) => !after.inputs.includes(it));
-  const drops = isTouched && (after.isSelective === true || scene.ledger.total.signals[signal].filtered > 0);
+  const totals = scene.ledger.total.signals[signal];
+  // Connectors and tail samplers do not count their drops.
+  const lacks =
+    after.isSelective === true && exportedBy(totals, [after.id]).sent < 0.95 * acceptedBy(totals, after.inputs);
+  const drops = isTouched && (lacks || totals.filtered > 0);
   const isEdited = isReceiverEdited || isRewired || drops;
   return {
     isTouched: isTouched || change.isComplete !== true,
     mayThin: isEdited && slowedScrapeMs(signal, scene) === 0,
-    mayCut: isEdited || change.isComplete !== true,
+    mayCut: isEdited || (isTouched && after.isSelective === true) || change.isComplete !== true,
   };
 }
 
@@ -111,5 +122,6 @@ function newDrops(signal: Signal, { baseline, change, ledger }: Scene): number {
   const isSplit = change.outputs.some((it) => it.signal === signal && (it.after?.paths ?? 0) > (it.before?.paths ?? 0));
   // A renamed processor drops what it did before, and a parallel pipeline carries what the other one drops.
   if (usual === undefined || isSplit || usual.some(({ id }) => !processors.has(id))) return 0;
-  return sumOf([...processors], ([id, it]) => (usual.some((one) => one.id === id) ? 0 : it.incoming - it.outgoing));
+  const isExplained = (id: string): boolean => isLimiter(id) || warmsUp(id) || usual.some((it) => it.id === id);
+  return sumOf([...processors], ([id, it]) => (isExplained(id) ? 0 : it.incoming - it.outgoing));
 }

@@ -1,0 +1,200 @@
+import { expect, test } from "vitest";
+import { dataFlow } from "../../gitops/kinds/data-flow.ts";
+import { baselineOf, NO_BASELINE } from "../gate/baseline.ts";
+import { checkHost } from "../gate/check-host.ts";
+import { changeBetween } from "../gate/flow-change.ts";
+import { startCheck } from "../gate/flow-check.ts";
+import { declaredAllowances, freezeFlowPolicy } from "../gate/flow-policy.ts";
+import type { FlowSample } from "../summary.ts";
+import { topologyOf } from "../topology.ts";
+import { serviceRates } from "./rates.ts";
+import { ServiceTally } from "./tally.ts";
+
+const [signal, TICK_MS, MINUTE] = ["logs" as const, 15_000, 60_000];
+
+/** Items in the tick that ends at `atMs`, by "name" or "name@exporter". `dropped` are those of the filter. */
+type Traffic = (atMs: number) => Record<string, number>;
+
+function samplesOf(traffic: Traffic, endMs: number, isChanged: boolean): FlowSample[] {
+  const samples: FlowSample[] = [];
+  let tally = new ServiceTally();
+  for (let atMs = -45 * MINUTE; atMs <= endMs; atMs += TICK_MS) {
+    const isNew = isChanged && atMs > 0;
+    if (isNew && atMs === TICK_MS) tally = new ServiceTally();
+    const { dropped = 0, ...items } = traffic(atMs);
+    const sent = { kafka: 0, otlp_http: 0 };
+    for (const [key, count] of Object.entries(items)) {
+      const [name = "", id = "otlp_http"] = key.split("@") as [string, "kafka"?];
+      tally.add(atMs, { signal, exporters: [id], name, count });
+      sent[id] += count;
+    }
+    const accepted = sent.otlp_http + dropped;
+    samples.push({
+      ...{ atMs, run: String(isNew), uptimeMs: isNew ? atMs : atMs + 99 * MINUTE, windowMs: TICK_MS },
+      receivers: [{ id: "otlp", signal, accepted, refused: 0 }],
+      processors: isNew ? [{ id: "filter", signal, incoming: accepted, outgoing: sent.otlp_http }] : [],
+      exporters: Object.entries(sent).map(([id, count]) => ({
+        id,
+        signal,
+        sent: count,
+        failed: 0,
+        queueSize: 0,
+        queueCapacity: 0,
+      })),
+      memoryBytes: null,
+      restarts: 0,
+      services: { attributes: [], groups: tally.take(atMs) },
+    });
+  }
+  return samples;
+}
+
+const configOf = (processors: string[]) =>
+  topologyOf({
+    service: {
+      pipelines: {
+        logs: { receivers: ["otlp"], processors, exporters: ["otlp_http"] },
+        "logs/copy": { receivers: ["otlp"], exporters: ["kafka"] },
+      },
+    },
+  });
+
+type Options = {
+  other?: Traffic;
+  expected?: object[];
+  proved?: boolean;
+  isWaived?: boolean;
+  minutes?: number;
+  after?: Partial<FlowSample>;
+};
+
+/** The check's state and the audit service's, some minutes after a filter was added. */
+function outcome(
+  traffic: Traffic,
+  { other, expected = [], proved, isWaived = false, minutes = 6, after }: Options = {},
+) {
+  const frozen = freezeFlowPolicy(dataFlow.parse({ expected }));
+  const own = samplesOf(traffic, minutes * MINUTE, true).map((it) => (it.atMs > 0 ? { ...it, ...after } : it));
+  const pastOf = (all: FlowSample[]) =>
+    baselineOf(
+      all.filter(({ atMs }) => atMs <= 0),
+      0,
+    ) ?? NO_BASELINE;
+  const others = (other === undefined ? [] : [samplesOf(other, minutes * MINUTE, false)]).map((all) => ({
+    all,
+    baseline: pastOf(all),
+  }));
+  const fixed = {
+    baseline: pastOf(own),
+    change: changeBetween(configOf([]), configOf(["filter"]), true),
+    policy: { ...frozen, allowances: declaredAllowances(frozen, "", []) },
+    proved: new Set(proved ? ["service logs audit"] : []),
+  };
+  let check = startCheck(fixed.baseline, undefined);
+  for (let nowMs = TICK_MS; nowMs <= minutes * MINUTE && check.state !== "regressed"; nowMs += TICK_MS) {
+    const recent = (all: FlowSample[]) => all.filter(({ atMs }) => atMs <= nowMs && atMs > nowMs - 4 * MINUTE);
+    const comparisonHosts = others.map(({ all, baseline }) => ({ baseline, isChanged: false, samples: recent(all) }));
+    ({ check } = checkHost({
+      ...fixed,
+      check,
+      nowMs,
+      isWaived,
+      offeredMs: 0,
+      changedMs: 0,
+      samples: recent(own),
+      comparisonHosts,
+    }));
+  }
+  const audit = check.services?.find(({ name }) => name === "audit");
+  return [check.state, audit?.state, audit?.basis].filter(Boolean).join(" ");
+}
+
+const shop = 100_000;
+const USUAL = { shop, audit: 30 };
+const then =
+  (after: Record<string, number>, before: Record<string, number> = USUAL): Traffic =>
+  (atMs) =>
+    atMs > 0 ? after : before;
+const TOTAL = { expected: [{ exporter: "otlp_http", drop: "40%" }] };
+const THINNED = { shop: 0.6 * shop, dropped: 0.4 * shop };
+const every =
+  (minutes: number): Traffic =>
+  (atMs) => ({ shop, [atMs > 0 ? "dropped" : "audit"]: atMs % (minutes * MINUTE) === 0 ? 30 : 0 });
+const COPIED = { "shop@kafka": shop, "audit@kafka": 30 };
+
+test.each<[string, Traffic, Options, string]>([
+  ["is unchanged", then(USUAL), {}, "passed delivered"],
+  ["is dropped", then({ shop, dropped: 30 }), {}, "regressed silent count"],
+  [
+    "is dropped, although another host delivers it",
+    then({ shop, dropped: 30 }),
+    { proved: true },
+    "regressed silent count",
+  ],
+  ["loses its name", then({ shop, "": 30 }), {}, "regressed unnamed count"],
+  ["gets the SDK's default name", then({ shop, "unknown_service:java": 30 }), {}, "regressed unnamed count"],
+  ["is renamed", then({ shop, other: 30 }), {}, "unconfirmed silent silence"],
+  ["stops without a drop", then({ shop }), {}, "unconfirmed silent silence"],
+  ["stops where another host delivers it", then({ shop }), { proved: true }, "unconfirmed silent host"],
+  ["stops on unchanged hosts too", then({ shop }), { other: then({ shop }) }, "passed ended"],
+  [
+    "stops on unchanged hosts after the hold",
+    then({ shop }),
+    { other: (ms) => then({ shop })(ms - MINUTE) },
+    "unconfirmed silent silence",
+  ],
+  ["moves to another host", then({ shop }), { other: then(USUAL, { shop }) }, "passed moved"],
+  ["returns", (ms) => (ms > 0 && ms < 2 * MINUTE ? { shop } : USUAL), {}, "passed delivered"],
+  ["was a short job", (ms) => (ms > -3 * MINUTE && ms <= 0 ? USUAL : { shop }), {}, "passed unknown"],
+  ["had stopped before", (ms) => (ms < -2 * MINUTE ? USUAL : { shop }), {}, "passed unknown"],
+  ["is rare", every(40), {}, "passed unknown"],
+  ["is slow, and not due", every(5), {}, "checking awaited"],
+  ["is slow, and not due in an overridden wave", every(5), { isWaived: true }, "checking awaited"],
+  ["is slow, and dropped", every(5), { minutes: 16 }, "unconfirmed silent silence"],
+  ["hides in a declared total", then(THINNED), TOTAL, "unconfirmed silent silence"],
+  ["hides in an overridden wave", then(THINNED), { ...TOTAL, isWaived: true }, "unconfirmed silent silence"],
+  ["loses the declared share", then({ ...THINNED, audit: 18 }), TOTAL, "passed delivered"],
+  ["loses far more", then({ ...THINNED, audit: 2 }), TOTAL, "unconfirmed fell silence"],
+  [
+    "loses as much as its own entry says",
+    then({ ...THINNED, audit: 2 }),
+    { expected: [...TOTAL.expected, { service: "audit", drop: "93%" }] },
+    "passed delivered",
+  ],
+  [
+    "ends, and its entry is partial",
+    then(THINNED),
+    { expected: [...TOTAL.expected, { service: "audit", drop: "90%" }] },
+    "unconfirmed silent silence",
+  ],
+  [
+    "is large, and only its name is declared",
+    then({ shop, dropped: shop }, { shop, audit: shop }),
+    { expected: [{ service: "audit", drop: "100%" }] },
+    "passed accepted",
+  ],
+  [
+    "reaches one of two exporters",
+    then({ shop, dropped: 30, ...COPIED }, { ...USUAL, ...COPIED }),
+    {},
+    "unconfirmed silent silence",
+  ],
+  ["is routed to another exporter", then({ shop, dropped: 30, "audit@kafka": 30 }), {}, "passed delivered"],
+  ["is no longer counted", then(USUAL), { after: { services: undefined } }, "passed unknown"],
+  [
+    "has counts that get lost",
+    then(USUAL),
+    { after: { services: { attributes: [], groups: [] } } },
+    "unconfirmed unknown",
+  ],
+])("a service that %s", (_, traffic, options, expected) => {
+  expect(outcome(traffic, options)).toBe(expected);
+});
+
+test("a fleet's rates count an item once, however many exporters get it", () => {
+  const windows = samplesOf(() => ({ audit: 30, "audit@kafka": 30, "": 15 }), 0, false).slice(0, 2);
+  expect(serviceRates(windows).map(({ name, hosts, logs }) => [name, hosts, logs])).toEqual([
+    ["audit", 2, 4],
+    [null, 2, 2],
+  ]);
+});

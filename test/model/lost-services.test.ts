@@ -1,0 +1,163 @@
+/** A lost service stops a rollout, and only its name accepts the loss. */
+import { expect, test } from "vitest";
+import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
+import { useDatabase, type Database } from "./support/database.ts";
+import { APPROVED, helpersOf, must, UNGATED } from "./support/examples.ts";
+import type { Host } from "./support/hosts.ts";
+import type { Policy } from "./support/repository.ts";
+import { readViews } from "./support/views.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+useDatabase((it) => (database = it));
+const { accept, count } = helpersOf(() => world);
+
+/** The batch size tells a host which change it runs. */
+const [TRAP, CORRECT, ONLY_AUDIT, REDACTED, REPAIRED] = [102, 103, 104, 105, 106];
+const [signal, AUDIT] = ["logs" as const, "audit <b>'"];
+const GUARDED = "log.severity_number < 9 and log.severity_number != 0";
+
+const sectionsOf = (batch: number, condition?: string) => ({
+  processors: { batch: { send_batch_size: batch }, ...(condition && { filter: { log_conditions: [condition] } }) },
+  service: {
+    pipelines: {
+      logs: { receivers: ["otlp"], processors: condition ? ["filter", "batch"] : ["batch"], exporters: ["debug"] },
+    },
+  },
+});
+
+function reportOf({ config }: Host, hasAudit: boolean, isCounting: boolean): Partial<FlowSummary> {
+  const runs = (...batches: number[]) => batches.includes(config?.batch ?? 0);
+  const [shop, audit] = [runs(TRAP, CORRECT) ? 18_000 : 30_000, hasAudit && !runs(TRAP, ONLY_AUDIT) ? 30 : 0];
+  const [accepted, sent] = [30_000 + (hasAudit ? 30 : 0), shop + audit];
+  const counts = Object.entries({ shop, [AUDIT]: audit }).flatMap(([name, items]) =>
+    items > 0 ? { name, count: items, pauseMs: 2_000 } : [],
+  );
+  const group = {
+    signal,
+    exporters: ["debug"],
+    rest: 0,
+    ...(runs(REDACTED) ? { counts: [], unnamed: sent } : { counts, unnamed: 0 }),
+  };
+  return {
+    receivers: [{ id: "otlp", signal, accepted, refused: 0 }],
+    processors: runs(TRAP, CORRECT, ONLY_AUDIT) ? [{ id: "filter", signal, incoming: accepted, outgoing: sent }] : [],
+    exporters: [{ id: "debug", signal, sent, failed: 0, queueSize: 0, queueCapacity: 0 }],
+    ...(isCounting && { services: { attributes: [], groups: [group] } }),
+  };
+}
+
+async function pass(minutes = 6): Promise<void> {
+  for (let minute = 0; minute < minutes; minute += 2) await world.wait(2);
+}
+
+async function start({ audit = ["h1", "h2", "h3"], isCounting = true } = {}): Promise<void> {
+  world = await World.create(database, { hosts: 3, hasFlow: true });
+  for (const host of world.hosts) host.reports = () => reportOf(host, audit.includes(host.name), isCounting);
+  await world.commit({ sections: sectionsOf(100) });
+  await pass();
+}
+
+async function change(batch: number, expected: object[] = [], policy: Policy = UNGATED): Promise<void> {
+  const condition =
+    batch === TRAP ? "log.severity_number < 9" : batch === CORRECT || batch === ONLY_AUDIT ? GUARDED : undefined;
+  await world.commit({ batch, sections: sectionsOf(batch, condition), policy: { ...policy, dataFlow: { expected } } });
+  await pass();
+}
+
+const shown = async () => (await readViews(database.pool, must(world.newest), new Date())).api;
+const standing = (batch: number) => [world.newest?.state, count({ batch })];
+const REFUSED = { outcome: "refused", code: "service_loss_not_accepted" };
+const TOTAL = { exporter: "debug", drop: "40%" };
+
+test("a filter that also drops a small service is reverted, and resume must name the service", async () => {
+  await start();
+  await change(TRAP);
+  expect(standing(TRAP)).toEqual(["paused", 0]);
+  const { services, warnings, reason, holds } = await shown();
+  expect(services).toMatchObject({
+    lost: [AUDIT],
+    items: [
+      { name: AUDIT, state: "silent", before: 1, after: 0 },
+      { name: "shop", state: "delivered", before: 1_000, after: 600 },
+    ],
+  });
+  expect([warnings?.length, reason.includes(AUDIT), holds.data_flow]).toEqual([1, true, undefined]);
+  expect(await world.control("resume")).toMatchObject(REFUSED);
+  expect(await world.control("resume", { acceptLoss: ["shop"] })).toMatchObject(REFUSED);
+  await accept("retry");
+  await pass(12);
+  expect(standing(TRAP)).toEqual(["paused", 0]);
+  await accept("resume", { acceptLoss: [AUDIT] });
+  await pass(16);
+  expect(standing(TRAP)).toEqual(["succeeded", 3]);
+});
+
+test.each([true, false])("an accepted drop is not held again, nor is its repair (counting: %s)", async (isCounting) => {
+  await start({ isCounting });
+  await change(CORRECT, [], APPROVED);
+  const { services, warnings } = await shown();
+  expect([services?.lost, services?.total, warnings]).toEqual([[], isCounting ? 2 : 0, undefined]);
+  await accept("resume");
+  await pass(12);
+  expect(standing(CORRECT)).toEqual(["waiting_approval", 1]);
+  await world.commit({ sampling: 2 });
+  await pass();
+  await accept("approve");
+  await pass(12);
+  expect(standing(CORRECT)).toEqual(["succeeded", 3]);
+  await change(REPAIRED, [], { waves: [{ name: "canary", upTo: 1, bake: "5m" }] });
+  await pass(10);
+  expect(standing(REPAIRED)).toEqual(["succeeded", 3]);
+});
+
+test("a declared total does not accept a service, also on one host of a wave that tolerates failures", async () => {
+  await start({ audit: ["h3"] });
+  await change(TRAP, [TOTAL], { waves: [], tolerates: 2 });
+  expect([world.newest?.state, world.newest?.holds.data_flow?.flow]).toEqual(["paused", "service"]);
+  expect((await shown()).advice.primary).toBe("rollback");
+  expect(await world.control("resume")).toMatchObject(REFUSED);
+  await accept("resume", { acceptLoss: [AUDIT] });
+  await pass();
+  expect(standing(TRAP)).toEqual(["succeeded", 3]);
+});
+
+test("the hold outlasts the only host that had the service", async () => {
+  await start({ audit: ["h3"] });
+  await change(TRAP, [TOTAL], { waves: [] });
+  await world.setConnected(must(world.hosts[2]), false);
+  await world.delete(must(world.hosts[2]));
+  await pass(12);
+  expect(await world.control("resume")).toMatchObject(REFUSED);
+});
+
+test("no threshold tolerates the revert for a service, and the loss stays with the change", async () => {
+  await start({ audit: ["h3"] });
+  await change(ONLY_AUDIT, [], { waves: [], tolerates: 2 });
+  expect([...standing(ONLY_AUDIT), world.newest?.holds.data_flow?.flow]).toEqual(["paused", 2, "service"]);
+  await world.setConnected(must(world.hosts[2]), false);
+  await world.delete(must(world.hosts[2]));
+  await world.commit({ sampling: 2 });
+  await accept("resume");
+  await pass(12);
+  expect(world.newest?.holds.data_flow?.flow).toBe("loss");
+  expect(await world.control("resume")).toMatchObject(REFUSED);
+  await accept("resume", { acceptLoss: [AUDIT] });
+  await pass();
+  expect(world.newest?.state).toBe("succeeded");
+});
+
+test("a change that removes the names is reverted", async () => {
+  await start();
+  await change(REDACTED);
+  expect(standing(REDACTED)).toEqual(["paused", 0]);
+  expect((await shown()).services?.items.map((it) => it.state)).toEqual(["unnamed", "unnamed"]);
+});
+
+test("a declaration that names the service accepts it", async () => {
+  await start();
+  await change(TRAP, [TOTAL, { service: AUDIT, drop: "100%" }]);
+  await pass();
+  expect(standing(TRAP)).toEqual(["succeeded", 3]);
+});
