@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import { describeTrials, goalsOf, runTrials } from "./score.ts";
 import { readSeries } from "./series.ts";
+import { runServiceTrials, serviceGoalsOf } from "./services.ts";
 
 const USAGE = "usage: npm run scorecard -- --traffic DIR [--trials N] [--seed N]";
 
@@ -14,9 +15,13 @@ try {
     },
   }).values;
   if (traffic === undefined || !/^[1-9]\d{0,3}$/.test(trials) || !/^\d{1,9}$/.test(seed)) throw new Error(USAGE);
-  const results = runTrials(readSeries(traffic), Number(trials), Number(seed));
-  console.log(describeTrials(results));
-  process.exitCode = goalsOf(results).every(({ isMet }) => isMet) ? 0 : 1;
+  const series = readSeries(traffic);
+  const totals = runTrials(series, Number(trials), Number(seed));
+  console.log(describeTrials(totals, goalsOf(totals)));
+  // These hosts mix all kinds of traffic.
+  const services = runServiceTrials(series, 4 * Number(trials), Number(seed));
+  console.log(`\n${describeTrials(services, serviceGoalsOf(services))}`);
+  process.exitCode = [...goalsOf(totals), ...serviceGoalsOf(services)].every(({ isMet }) => isMet) ? 0 : 1;
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 2;

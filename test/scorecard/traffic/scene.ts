@@ -5,26 +5,26 @@ import { type Scene, STARTER_BAKE_MS } from "../replay.ts";
 import { type Change, configOf, type Receiver } from "./changes.ts";
 import { type Random, thin, TICK_MS } from "./series.ts";
 
-const MINUTE = 60_000 / TICK_MS;
+export const MINUTE = 60_000 / TICK_MS;
 export const [PAST_TICKS, FUTURE_TICKS] = [125 * MINUTE, 50 * MINUTE];
 
 /** A host's events in each tick, from `PAST_TICKS` before the change. */
 export type Traffic = { affected: readonly number[]; other: readonly number[] };
 
-const sumOf = (ticks: readonly number[], from: number, to: number): number =>
+export const sumOf = (ticks: readonly number[], from: number, to: number): number =>
   ticks.slice(PAST_TICKS + from * MINUTE, PAST_TICKS + to * MINUTE).reduce((sum, it) => sum + it, 0);
 
 /** No gate can compare traffic of under three events, and a change that meets none does no harm. */
 export const hasEvents = ({ affected }: Traffic, { harm }: Change): boolean =>
   sumOf(affected, -30, 0) >= 3 && (harm === "none" || sumOf(affected, 0, 15) >= 3);
 
-const NOTHING = { first: 0, second: 0, incoming: 0, outgoing: 0, sent: 0, failed: 0, lines: 0, unsure: 0 };
-const OLD_START_MS = -(PAST_TICKS + 10 * MINUTE) * TICK_MS;
+export const NOTHING = { first: 0, second: 0, incoming: 0, outgoing: 0, sent: 0, failed: 0, lines: 0, unsure: 0 };
+export const OLD_START_MS = -(PAST_TICKS + 10 * MINUTE) * TICK_MS;
 
 /** A collector counts a line about 300 ms after it is written, so this share falls into the next reading. */
 const LATE_LINES = 300 / TICK_MS;
 
-function readingOf(counted: typeof NOTHING, type: Receiver, uptimeMs: number, forMs: number): Reading {
+export function readingOf(counted: typeof NOTHING, type: Receiver, uptimeMs: number, forMs: number): Reading {
   const { first, second, incoming, outgoing, sent, failed, lines, unsure } = counted;
   const signal = "logs";
   // A collector lists a counter only after its first use.

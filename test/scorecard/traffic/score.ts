@@ -7,7 +7,7 @@ import { type Random, seeded, type Series, ticksOf } from "./series.ts";
 export type Trial = { kind: string; change: Change; verdict: Verdict };
 
 /** The canary's comparison hosts, in turn. */
-const OTHERS = [0, 2, 0, 5];
+export const OTHERS = [0, 2, 0, 5];
 const MAX_DRAWS = 100;
 
 /** `count`: the trials for each kind and change. The canary takes the kind's series in turn, each at a random time. */
@@ -60,12 +60,16 @@ function outcomeOf({ change, verdict: { outcome, isStopped } }: Trial): "passed"
 
 export type Goal = { name: string; count: number; of: number; most: number; isMet: boolean };
 
+type Aim = [name: string, fits: (it: Change) => boolean, outcome: string, most: number];
+
+export function goalOf(trials: readonly Trial[], ...[name, fits, outcome, most]: Aim): Goal {
+  const own = trials.filter(({ change }) => fits(change));
+  const count = own.filter((it) => outcomeOf(it) === outcome).length;
+  return { name, count, of: own.length, most, isMet: own.length > 0 && count <= most * own.length };
+}
+
 export function goalsOf(trials: readonly Trial[]): Goal[] {
-  const goal = (name: string, fits: (it: Change) => boolean, outcome: string, most: number): Goal => {
-    const own = trials.filter(({ change }) => fits(change));
-    const count = own.filter((it) => outcomeOf(it) === outcome).length;
-    return { name, count, of: own.length, most, isMet: own.length > 0 && count <= most * own.length };
-  };
+  const goal = (...aim: Aim): Goal => goalOf(trials, ...aim);
   return [
     goal("total loss passes", ({ harm }) => harm === "total", "passed", 0),
     goal("a processor drops half, and passes", ({ name }) => name === PROCESSOR_DROPS_HALF, "passed", 0),
@@ -81,7 +85,7 @@ export function goalsOf(trials: readonly Trial[]): Goal[] {
 const table = (head: readonly string[], rows: readonly string[][]): string =>
   [head, head.map(() => "---"), ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
 
-export function describeTrials(trials: readonly Trial[]): string {
+export function describeTrials(trials: readonly Trial[], results: readonly Goal[]): string {
   const kinds = [...new Set(trials.map(({ kind }) => kind))];
   const cell = (own: readonly Trial[]): string =>
     ["passed", "held", "reverted"].map((outcome) => own.filter((it) => outcomeOf(it) === outcome).length).join("/");
@@ -96,7 +100,7 @@ export function describeTrials(trials: readonly Trial[]): string {
       medianMs === undefined ? "" : (medianMs / 60_000).toFixed(1),
     ];
   });
-  const goals = goalsOf(trials).map(({ name, count, of, most, isMet }) => [
+  const goals = results.map(({ name, count, of, most, isMet }) => [
     name,
     `${count} of ${of} (${((100 * count) / of).toFixed(1)}%)`,
     `${most === 0 ? "none" : `at most ${100 * most}%`}${isMet ? "" : ": MISSED"}`,

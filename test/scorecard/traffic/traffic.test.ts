@@ -6,6 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { CHANGES } from "./changes.ts";
 import { goalsOf, runTrials } from "./score.ts";
 import { readSeries, seeded } from "./series.ts";
+import { runServiceTrials, SERVICE_CHANGES, serviceGoalsOf } from "./services.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "myriarch-traffic-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -25,6 +26,9 @@ test.each([
   const trials = runTrials(seriesOf(rows), 1, 1);
   expect(trials).toHaveLength(CHANGES.length);
   expect(goalsOf(trials).filter(({ isMet }) => !isMet)).toEqual([]);
+  const services = runServiceTrials(seriesOf(rows), 1, 1);
+  expect(services).toHaveLength(SERVICE_CHANGES.length);
+  expect(serviceGoalsOf(services).filter(({ isMet }) => !isMet)).toEqual([]);
 });
 
 test("a gate that passes everything misses the goals for harm", () => {
