@@ -24,10 +24,10 @@ export const RULE_NAMES = [
   "service_silent",
   "service_unnamed",
   "service_fell",
-  "service_unseen",
   "component_complains",
   "next_fleet_fails",
   "silent",
+  "service_unseen",
   "blind_exporter",
   "no_metrics",
 ] as const;
