@@ -83,7 +83,7 @@ test("a filter that also drops a small service is reverted, and resume must name
       { name: "shop", state: "delivered", before: 1_000, after: 600 },
     ],
   });
-  expect([warnings?.length, reason.includes(AUDIT), holds.data_flow]).toEqual([1, true, undefined]);
+  expect([warnings?.length, reason.includes(AUDIT), holds["data_flow"]]).toEqual([1, true, undefined]);
   expect(await world.control("resume")).toMatchObject(REFUSED);
   expect(await world.control("resume", { acceptLoss: ["shop"] })).toMatchObject(REFUSED);
   await accept("retry");

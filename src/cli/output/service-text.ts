@@ -1,7 +1,6 @@
 /** Tables of the services of a fleet and of a rollout. */
 import type { Schemas } from "../../client/client.ts";
 import { rateText } from "../../domain/data-flow/gate/figures.ts";
-import { SERVICE_LABELS } from "../../domain/data-flow/services/result.ts";
 import { plural } from "../../domain/plural.ts";
 import { table, type Field, type Fit } from "./print.ts";
 
@@ -44,7 +43,7 @@ export function rolloutServicesText({ services }: Detail, fit: Fit): string {
       ["BEFORE", (it) => rate(it.before)],
       ["AFTER", (it) => rate(it.after)],
       ["HOSTS", (it) => it.hosts],
-      ["RESULT", (it) => SERVICE_LABELS[it.state]],
+      ["RESULT", (it) => it.label],
     ],
     "",
     fit,

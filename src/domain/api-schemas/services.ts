@@ -35,6 +35,7 @@ export const rolloutServices = z
         name: z.string(),
         signal: z.enum(SIGNALS),
         state: z.enum(SERVICE_STATES),
+        label: z.string().describe("The state, for people."),
         before: rate.nullable(),
         after: rate.nullable(),
         hosts: z.int(),

@@ -1,4 +1,4 @@
--- The first changed host that has delivered each service and signal: domain/data-flow/services/compare.ts.
+-- The first changed host that has delivered each service and signal: domain/data-flow/rules/services/compare.ts.
 create table flow_services (
   fleet text not null,
   n int not null,

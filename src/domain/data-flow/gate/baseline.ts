@@ -20,7 +20,6 @@ import { fillOf, hasGrown, isEmpty, isStalled } from "../queue.ts";
 import type { History } from "../rules/rate-history.ts";
 import { offeredBaseline, type OfferedBaseline } from "./offered-baseline.ts";
 import { servicesBaseline, type ServicesBaseline } from "../services/baseline.ts";
-import type { Level } from "./own-allowances.ts";
 
 export type ExporterBaseline = {
   id: string;
@@ -97,6 +96,8 @@ export type Baseline = {
   /** The baselines of the hosts that get this host's data, by UID. They may be another team's, so never show them. */
   next?: Record<string, Baseline>;
 };
+/** A receiver's `rate`, or an exporter's `items` or `bytes` per accepted item, before a change at `atMs`. */
+export type Level = { unit: "rate" | "items" | "bytes"; signal: Signal; id: string; value: number; atMs: number };
 /** `config`: a hash, or null if the host has no configuration from Myriarch. */
 export type HostState = { config: string | null; version: string };
 

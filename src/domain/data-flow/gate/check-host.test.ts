@@ -846,9 +846,13 @@ test.each<[string, Partial<EarlierCheck>, HostState, number, "earlier" | "fresh"
     baseline: baselines.earlier,
     ...check,
   };
-  expect(chooseBaseline(baselines.fresh, { earlier, state, unchangedFromMs: -minutes * 60_000 }, 0)).toEqual(
-    baselines[chosen],
-  );
+  // Only a change can have lowered a level that a repair may restore.
+  const former =
+    chosen === "fresh" && state === CHANGED ? [expect.objectContaining({ unit: "items", value: 1 })] : undefined;
+  expect(chooseBaseline(baselines.fresh, { earlier, state, unchangedFromMs: -minutes * 60_000 }, 0)).toEqual({
+    ...baselines[chosen],
+    former,
+  });
 });
 
 test.each([

@@ -22,7 +22,7 @@ import { findingsOf } from "./released-checks.ts";
 import { LATE_MS, lookbackMs, verdictWaitMs } from "./timing.ts";
 import { deliveredStreams, emptiedStreams, streamsOf } from "./touched-streams.ts";
 import { returnIfUnanswered } from "./unanswered.ts";
-import { compareServices } from "../services/compare.ts";
+import { compareServices } from "../rules/services/compare.ts";
 import { policyFor } from "./own-allowances.ts";
 
 export type HostFacts = {

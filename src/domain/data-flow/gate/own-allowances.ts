@@ -1,13 +1,9 @@
 /** The allowances that follow from one host's past: for the share of an accepted service, and for a repair. */
 import { sumOf } from "../ledger.ts";
 import type { GroupBaseline } from "../services/baseline.ts";
-import type { Signal } from "../summary.ts";
-import type { Baseline } from "./baseline.ts";
+import type { Baseline, Level } from "./baseline.ts";
 import type { FlowChange } from "./flow-change.ts";
 import { ALMOST_ALL, allowanceFor, type Allowance, type FlowPolicy } from "./flow-policy.ts";
-
-/** A receiver's `rate`, or an exporter's `items` or `bytes` per accepted item, before a change at `atMs`. */
-export type Level = { unit: "rate" | "items" | "bytes"; signal: Signal; id: string; value: number; atMs: number };
 
 /** After this long, the lower traffic is the norm, and its return is growth. */
 const REPAIR_MS = 14 * 86_400_000;

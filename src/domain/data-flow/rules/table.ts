@@ -12,7 +12,7 @@ import { firstLosses, losses, selections, smallLosses } from "./output.ts";
 import { drops, evictions } from "./processors.ts";
 import { closedPorts, lastingRefusals, refusals, rejectedRequests } from "./receivers.ts";
 import type { CountTest, Test, WaitTest } from "./rule.ts";
-import { lostServices, unseenServices } from "./services.ts";
+import { lostServices, unseenServices } from "./services/findings.ts";
 
 type Columns = [CountTest["over"], CountTest["result"], Test["evidence"], Test["effect"], CountTest["gauges"]];
 const row = (name: `${RuleName}.${string}`, ...[over, result, evidence, effect, gauges]: Columns): CountTest => {

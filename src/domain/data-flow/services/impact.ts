@@ -7,8 +7,23 @@ import { changeText } from "../gate/forecasts.ts";
 import { sumOf } from "../ledger.ts";
 import { serviceKey, worstFirst, type ServiceResult, type ServiceState } from "./result.ts";
 
+const LABELS: Readonly<Record<ServiceState, string>> = {
+  silent: "Silent",
+  unnamed: "Lost its name",
+  fell: "Mostly lost",
+  accepted: "Loss accepted",
+  awaited: "Not seen yet",
+  unknown: "Unknown",
+  moved: "Moved to other hosts",
+  ended: "Silent on unchanged hosts too",
+  delivered: "Reaches the exporters",
+};
+
 /** Rates are sums over `hosts`. */
-export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "before" | "after"> & { hosts: number };
+export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "before" | "after"> & {
+  label: string;
+  hosts: number;
+};
 
 /** Worst first. A service that one host delivers is not unknown, but a loss on one host is a loss. */
 export function serviceRows(results: readonly ServiceResult[]): ServiceRow[] {
@@ -24,6 +39,7 @@ export function serviceRows(results: readonly ServiceResult[]): ServiceRow[] {
       signal: shown.signal,
       name: shown.name,
       state: shown.state,
+      label: LABELS[shown.state],
       before: sum("before"),
       after: sum("after"),
       hosts: own.length,

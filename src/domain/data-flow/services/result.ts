@@ -20,18 +20,6 @@ export const SERVICE_STATES = [
 ] as const;
 export type ServiceState = (typeof SERVICE_STATES)[number];
 
-export const SERVICE_LABELS: Readonly<Record<ServiceState, string>> = {
-  silent: "Silent",
-  unnamed: "Lost its name",
-  fell: "Mostly lost",
-  accepted: "Loss accepted",
-  awaited: "Not seen yet",
-  unknown: "Unknown",
-  moved: "Moved to other hosts",
-  ended: "Silent on unchanged hosts too",
-  delivered: "Reaches the exporters",
-};
-
 export type ServiceResult = {
   signal: Signal;
   name: string;

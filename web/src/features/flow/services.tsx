@@ -1,7 +1,6 @@
 /** The services of a fleet with their rates, and those of a rollout before and after its change. */
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { SERVICE_LABELS, type ServiceState } from "../../../../src/domain/data-flow/services/result.ts";
 import type { Rollout } from "../../api/api-types.ts";
 import { number, plural } from "../../format/counts.ts";
 import { perSecond, SIGNAL_ITEMS } from "../../format/rates.ts";
@@ -12,7 +11,13 @@ import { Badge } from "../../ui/status.tsx";
 import { readFleetRates } from "./flow-queries.ts";
 
 const SHOWN_AT_FIRST = 10;
-const TONES: Partial<Record<ServiceState, string>> = { silent: "error", unnamed: "error", fell: "error", accepted: "warning", delivered: "ok" };
+const TONES: Partial<Record<string, string>> = {
+  silent: "error",
+  unnamed: "error",
+  fell: "error",
+  accepted: "warning",
+  delivered: "ok",
+};
 
 const rate = (value: number | null): string | null => (value === null ? null : perSecond(value));
 
@@ -21,11 +26,17 @@ type Row = { name: string | null; signal?: string };
 function Rows<T extends Row>({ items, total, columns }: { items: readonly T[]; total: number; columns: Column<T>[] }) {
   const [isOpen, setIsOpen] = useState(false);
   const rows = isOpen ? items : items.slice(0, SHOWN_AT_FIRST);
-  const cell = ({ name }: T) => (name === null ? <span className="muted">Other data</span> : <bdi className="break">{name}</bdi>);
+  const cell = ({ name }: T) =>
+    name === null ? <span className="muted">Other data</span> : <bdi className="break">{name}</bdi>;
   if (items.length === 0) return <p>No service was counted.</p>;
   return (
     <>
-      <DataTable caption="Services" rows={rows} keyOf={(it) => JSON.stringify([it.signal, it.name])} columns={[{ title: "Service", cell }, ...columns]} />
+      <DataTable
+        caption="Services"
+        rows={rows}
+        keyOf={(it) => JSON.stringify([it.signal, it.name])}
+        columns={[{ title: "Service", cell }, ...columns]}
+      />
       {rows.length < items.length && (
         <p>
           <button type="button" onClick={() => setIsOpen(true)}>
@@ -47,11 +58,17 @@ export function FleetServices({ name }: { name: string }) {
     right: true,
     cell: (it: (typeof services.items)[number]) => rate(it[signal] || null),
   }));
-  const aside = <span className="muted">Last minute, on {number(services.hosts)} of {plural(hosts.total, "host")}</span>;
+  const aside = (
+    <span className="muted">
+      Last minute, on {number(services.hosts)} of {plural(hosts.total, "host")}
+    </span>
+  );
   return (
     <Card id="services" title="Services" aside={aside}>
       <Read query={query} what="services">
-        {() => <Rows {...services} columns={[...signals, { title: "Hosts", right: true, cell: (it) => number(it.hosts) }]} />}
+        {() => (
+          <Rows {...services} columns={[...signals, { title: "Hosts", right: true, cell: (it) => number(it.hosts) }]} />
+        )}
       </Read>
     </Card>
   );
@@ -60,14 +77,18 @@ export function FleetServices({ name }: { name: string }) {
 export const RolloutServices = ({ services }: { services: Rollout["services"] }) =>
   services !== undefined &&
   services.total > 0 && (
-    <Card id="services" title="Services" aside={<span className="muted">On {plural(services.hosts, "changed host")}</span>}>
+    <Card
+      id="services"
+      title="Services"
+      aside={<span className="muted">On {plural(services.hosts, "changed host")}</span>}
+    >
       <Rows
         {...services}
         columns={[
           { title: "Data", cell: (it) => SIGNAL_ITEMS[it.signal] },
           { title: "Before", right: true, cell: (it) => rate(it.before) },
           { title: "After", right: true, cell: (it) => rate(it.after) },
-          { title: "Result", cell: (it) => <Badge state={TONES[it.state] ?? "none"} label={SERVICE_LABELS[it.state]} /> },
+          { title: "Result", cell: (it) => <Badge state={TONES[it.state] ?? "none"} label={it.label} /> },
         ]}
       />
     </Card>

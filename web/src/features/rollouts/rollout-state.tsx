@@ -45,8 +45,16 @@ export function RolloutState({ rollout }: { rollout: Rollout }) {
             <Delivery rollout={rollout} delivery={rollout.delivery} />
           </Fact>
         )}
-        {rollout.services !== undefined && <Fact term="Services"><p className="break">{rollout.services.message}</p></Fact>}
-        {rollout.warnings?.map((text) => (<Fact key={text} term="Warning"><ServerText text={text} /></Fact>))}
+        {rollout.services !== undefined && (
+          <Fact term="Services">
+            <p className="break">{rollout.services.message}</p>
+          </Fact>
+        )}
+        {rollout.warnings?.map((text) => (
+          <Fact key={text} term="Warning">
+            <ServerText text={text} />
+          </Fact>
+        ))}
         <Next rollout={rollout} />
         {rollout.todo !== undefined && (
           <Fact term="What to do">

@@ -63,7 +63,9 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
     <Dialog title={title} onClose={onClose} wide={name === "approve"}>
       <form onSubmit={submit}>
         <Consequences rollout={rollout} control={control} wave={wave} onReady={setIsReady} />
-        {name === "resume" && <AcceptLoss lost={rollout.services?.lost ?? []} accepted={acceptLoss} onChange={setAcceptLoss} />}
+        {name === "resume" && (
+          <AcceptLoss lost={rollout.services?.lost ?? []} accepted={acceptLoss} onChange={setAcceptLoss} />
+        )}
         <Reason isRequired={needsReason} value={reason} onChange={setReason} />
         {hasChanged && <Changed rollout={rollout} onAcknowledge={() => setSeen(fingerprint(rollout, name))} />}
         {disabledReason !== null && !isSending && (
@@ -118,7 +120,12 @@ function Consequences({ rollout, control, wave, onReady }: ConsequencesProps) {
         </Callout>
       )}
       {name === "resume" && rollout.services !== undefined && <p className="break">{rollout.services.message}</p>}
-      {name === "resume" && rollout.warnings?.map((text) => (<Callout key={text} tone="act" title="This change may drop more than intended">{text}</Callout>))}
+      {name === "resume" &&
+        rollout.warnings?.map((text) => (
+          <Callout key={text} tone="act" title="This change may drop more than intended">
+            {text}
+          </Callout>
+        ))}
       <p>
         {name === "rollback" ? ROLLBACK_EFFECT : effect} <span className="muted">{UNDO_HINTS[name]}</span>
       </p>

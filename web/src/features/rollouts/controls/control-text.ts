@@ -1,6 +1,5 @@
 /** The text of a control's button and dialog. */
 import type { ControlAnswer, ControlName, Rollout } from "../../../api/api-types.ts";
-import { shellWord } from "../../../../../src/domain/shell-word.ts";
 
 export const CONTROL_LABELS: Record<ControlName, string> = {
   approve: "Approve",
@@ -70,7 +69,8 @@ export function asCommand(
   wave?: string,
   acceptLoss: readonly string[] = [],
 ): string {
-  const accepted = acceptLoss.map((it) => ` --accept-loss ${shellWord(it)}`).join("");
-  const quoted = reason.trim() === "" ? "" : ` --reason '${reason.trim().replaceAll("'", `'\\''`)}'`;
+  const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+  const accepted = acceptLoss.map((it) => ` --accept-loss ${quote(it)}`).join("");
+  const quoted = reason.trim() === "" ? "" : ` --reason ${quote(reason.trim())}`;
   return `myrctl rollouts ${name} ${of.fleet}/${of.n}${wave === undefined ? "" : ` --wave ${wave}`}${accepted}${quoted}`;
 }

@@ -1,12 +1,12 @@
 /** For each exporter that had services before a change: what it gets now, and how the change could have lost some. */
-import { isLimiter, isLocalExporter, warmsUp } from "../components.ts";
-import { pairOf, successorsOf } from "../gate/flow-change.ts";
-import { keptShare } from "../gate/routes.ts";
-import { acceptedBy, deliveringExporters, exportedBy, ratio, sumOf } from "../ledger.ts";
-import type { Scene } from "../rules/scene.ts";
-import type { Signal } from "../summary.ts";
-import { lacksName, unnamedIn, type GroupBaseline, type ServicesBaseline } from "./baseline.ts";
-import { itemsIn, type ServiceCounts, type ServiceGroup } from "./counts.ts";
+import { isLimiter, isLocalExporter, warmsUp } from "../../components.ts";
+import { pairOf, successorsOf } from "../../gate/flow-change.ts";
+import { keptShare } from "../../gate/routes.ts";
+import { acceptedBy, deliveringExporters, exportedBy, ratio, sumOf, type Ledger } from "../../ledger.ts";
+import type { Scene } from "../scene.ts";
+import { SIGNALS, type Signal } from "../../summary.ts";
+import { lacksName, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
+import { itemsIn, type ServiceCounts, type ServiceGroup } from "../../services/counts.ts";
 
 type Counts = ReadonlyMap<string, number>;
 export type Outlet = {
@@ -41,6 +41,13 @@ export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
   for (const { counts } of groups) for (const { name, count } of counts) sums.set(name, count + (sums.get(name) ?? 0));
   return sums;
 }
+
+/** The configuration counts, and items pass, but no count reaches the updater. */
+export const hasLostCounts = ({ sum, total }: Ledger): boolean =>
+  sum?.services?.groups.length === 0 &&
+  SIGNALS.map((it) => total.signals[it]).some(
+    ({ accepted, filtered, exporters }) => accepted > filtered && sumOf([...exporters.values()], (it) => it.sent) > 0,
+  );
 
 export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: Scene): Outlet[] {
   const known = new Set(earlier.groups.flatMap((it) => it.services.map(({ name }) => name)));

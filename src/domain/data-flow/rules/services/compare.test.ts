@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { dataFlow } from "../../gitops/kinds/data-flow.ts";
-import { baselineOf, NO_BASELINE } from "../gate/baseline.ts";
-import { checkHost } from "../gate/check-host.ts";
-import { changeBetween } from "../gate/flow-change.ts";
-import { startCheck } from "../gate/flow-check.ts";
-import { declaredAllowances, freezeFlowPolicy } from "../gate/flow-policy.ts";
-import type { FlowSample } from "../summary.ts";
-import { topologyOf } from "../topology.ts";
-import { serviceRates } from "./rates.ts";
-import { ServiceTally } from "./tally.ts";
+import { dataFlow } from "../../../gitops/kinds/data-flow.ts";
+import { baselineOf, NO_BASELINE } from "../../gate/baseline.ts";
+import { checkHost } from "../../gate/check-host.ts";
+import { changeBetween } from "../../gate/flow-change.ts";
+import { startCheck } from "../../gate/flow-check.ts";
+import { declaredAllowances, freezeFlowPolicy } from "../../gate/flow-policy.ts";
+import type { FlowSample } from "../../summary.ts";
+import { topologyOf } from "../../topology.ts";
+import { serviceRates } from "../../services/rates.ts";
+import { ServiceTally } from "../../services/tally.ts";
 
 const [signal, TICK_MS, MINUTE] = ["logs" as const, 15_000, 60_000];
 
@@ -24,13 +24,16 @@ function samplesOf(traffic: Traffic, endMs: number, isChanged: boolean): FlowSam
     const { dropped = 0, ...items } = traffic(atMs);
     const sent = { kafka: 0, otlp_http: 0 };
     for (const [key, count] of Object.entries(items)) {
-      const [name = "", id = "otlp_http"] = key.split("@") as [string, "kafka"?];
+      const [name, id = "otlp_http"] = key.split("@") as [string, "kafka"?];
       tally.add(atMs, { signal, exporters: [id], name, count });
       sent[id] += count;
     }
     const accepted = sent.otlp_http + dropped;
     samples.push({
-      ...{ atMs, run: String(isNew), uptimeMs: isNew ? atMs : atMs + 99 * MINUTE, windowMs: TICK_MS },
+      atMs,
+      run: String(isNew),
+      uptimeMs: isNew ? atMs : atMs + 99 * MINUTE,
+      windowMs: TICK_MS,
       receivers: [{ id: "otlp", signal, accepted, refused: 0 }],
       processors: isNew ? [{ id: "filter", signal, incoming: accepted, outgoing: sent.otlp_http }] : [],
       exporters: Object.entries(sent).map(([id, count]) => ({

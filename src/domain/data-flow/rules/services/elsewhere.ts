@@ -1,7 +1,7 @@
 /** What the comparison hosts show of a service that a changed host no longer has. */
-import type { ComparisonSamples } from "../gate/comparison-hosts.ts";
-import { sumOf } from "../ledger.ts";
-import { perSecond, type Signal } from "../summary.ts";
+import type { ComparisonSamples } from "../../gate/comparison-hosts.ts";
+import { sumOf } from "../../ledger.ts";
+import { perSecond, type Signal } from "../../summary.ts";
 import { countsIn } from "./outlets.ts";
 
 export type Elsewhere = {

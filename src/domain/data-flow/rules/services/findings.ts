@@ -1,11 +1,11 @@
 /** Turns the results for a host's services into one finding for each signal and kind of loss. */
-import { COLLECTOR, type Details } from "../finding.ts";
-import { sumOf } from "../ledger.ts";
-import { hasLostCounts } from "../services/compare.ts";
-import { allowanceOf, lostOf, type ServiceResult, type ServiceState } from "../services/result.ts";
-import { SIGNALS } from "../summary.ts";
-import { outright, type Gap, type Gauge } from "./rule.ts";
-import type { HostScene, Scene } from "./scene.ts";
+import { COLLECTOR, type Details } from "../../finding.ts";
+import { sumOf } from "../../ledger.ts";
+import { hasLostCounts } from "./outlets.ts";
+import { allowanceOf, lostOf, type ServiceResult, type ServiceState } from "../../services/result.ts";
+import { SIGNALS } from "../../summary.ts";
+import { outright, type Gap, type Gauge } from "../rule.ts";
+import type { HostScene, Scene } from "../scene.ts";
 
 const MAX_NAMED = 5;
 

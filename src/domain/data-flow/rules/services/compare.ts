@@ -1,15 +1,14 @@
-/** Compares each service of a changed host with its own past. The rules in rules/services.ts act on the results. */
-import { MIN_ITEMS } from "../gate/baseline.ts";
-import type { ComparisonSamples } from "../gate/comparison-hosts.ts";
-import { measuredDrop, serviceDrop } from "../gate/flow-policy.ts";
-import { rareWaitMs } from "../gate/timing.ts";
-import { covers, sumOf, type Ledger } from "../ledger.ts";
-import type { HostScene } from "../rules/scene.ts";
-import { SIGNALS } from "../summary.ts";
-import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "./baseline.ts";
+/** Compares each service of a changed host with its own past. The rules in findings.ts act on the results. */
+import { MIN_ITEMS } from "../../gate/baseline.ts";
+import type { ComparisonSamples } from "../../gate/comparison-hosts.ts";
+import { measuredDrop, serviceDrop } from "../../gate/flow-policy.ts";
+import { rareWaitMs } from "../../gate/timing.ts";
+import { covers, sumOf } from "../../ledger.ts";
+import type { HostScene } from "../scene.ts";
+import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "../../services/baseline.ts";
 import { createElsewhere } from "./elsewhere.ts";
-import { outletsOf, type Outlet } from "./outlets.ts";
-import { serviceKey, worstFirst, type ServiceResult } from "./result.ts";
+import { hasLostCounts, outletsOf, type Outlet } from "./outlets.ts";
+import { serviceKey, worstFirst, type ServiceResult } from "../../services/result.ts";
 
 /** A service with no longer pauses is regular. */
 const REGULAR_MS = 120_000;
@@ -29,13 +28,6 @@ type Case = {
   elsewhere: ReturnType<typeof createElsewhere>;
 };
 type Verdict = Pick<ServiceResult, "state" | "basis" | "drop" | "exporter">;
-
-/** The configuration counts, and items pass, but no count reaches the updater. */
-export const hasLostCounts = ({ sum, total }: Ledger): boolean =>
-  sum?.services?.groups.length === 0 &&
-  SIGNALS.map((it) => total.signals[it]).some(
-    ({ accepted, filtered, exporters }) => accepted > filtered && sumOf([...exporters.values()], (it) => it.sent) > 0,
-  );
 
 /** Undefined if the host counts neither before nor after the change. `proved`: the keys that changed hosts deliver. */
 export function compareServices(
