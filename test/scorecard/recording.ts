@@ -6,22 +6,36 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import type { Reading } from "../../src/domain/data-flow/meter.ts";
+import type { Arrival } from "../../src/domain/data-flow/services/tally.ts";
 import type { UnavailableReason } from "../../src/domain/data-flow/summary.ts";
 
-/** `held-out` was recorded after the gate was tuned. `pipelines` has scrapes, Kafka, stored state and other sources than OTLP. */
-export type RecordingSet = "tuning" | "held-out" | "pipelines";
+/**
+ * The held-out sets were written without reading the gate, and the hosts of the second count by service. `pipelines` has
+ * scrapes, Kafka, stored state and other sources than OTLP.
+ */
+export type RecordingSet = "tuning" | "held-out" | "held-out-2" | "pipelines";
+
+/** The counts by service that a collector sent. Each request has them by their index in `keys`. */
+export type RecordedCounts = {
+  keys: Omit<Arrival, "count">[];
+  requests: { atMs: number; counts: Record<number, number> }[];
+};
 
 export type HostRecording = {
   /** The collector's own metrics, every 5 seconds. */
   readings: { atMs: number; reading: Reading | { unavailable: UnavailableReason } }[];
   /** The collector's JSON log lines with warnings and errors. Older recordings have only partial successes. */
   logLines: { atMs: number; line: string }[];
+  services?: RecordedCounts;
   /** Set on a comparison host that got the change later: when its old collector was stopped, and its new one ready. */
   changed?: { atMs: number; startedMs: number };
 };
 
-/** Items that should have reached the backend, and those that did. `bytes` is their uncompressed OTLP size, if known. */
-export type Delivery = { offered: number; delivered: number; bytes?: number };
+/**
+ * Items that should have reached the backend, and those that did. `bytes` is their uncompressed OTLP size, if known.
+ * `misnamed` items arrived without the name of their service, and do not count as delivered.
+ */
+export type Delivery = { offered: number; delivered: number; bytes?: number; misnamed?: number };
 
 export type Recording = {
   name: string;
@@ -71,13 +85,14 @@ export function readRecordings(set: RecordingSet): Recording[] {
 /** Counts the times from `change`, and leaves out what follows `end`. */
 export function relativeTo(
   { change, end }: Record<"change" | "end", number>,
-  { readings, logLines, changed }: HostRecording,
+  { readings, logLines, services, changed }: HostRecording,
 ): HostRecording {
   const shift = <T extends { atMs: number }>(events: T[]): T[] =>
     events.filter(({ atMs }) => atMs <= end).map((it) => ({ ...it, atMs: it.atMs - change }));
   return {
     readings: shift(readings),
     logLines: shift(logLines),
+    ...(services && { services: { ...services, requests: shift(services.requests) } }),
     ...(changed && { changed: { atMs: changed.atMs - change, startedMs: changed.startedMs - change } }),
   };
 }

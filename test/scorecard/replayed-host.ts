@@ -5,6 +5,7 @@ import { rejectionIn } from "../../src/domain/data-flow/rejection-log.ts";
 import { FlowReporter } from "../../src/domain/data-flow/reporter.ts";
 import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/data-flow/summary.ts";
 import type { HostRecording } from "./recording.ts";
+import { ReplayedCounts } from "./replayed-counts.ts";
 
 /** The recorder and the updater do not read at the same moments. */
 const JITTER_MS = 2_500;
@@ -19,10 +20,12 @@ export class ReplayedHost {
   #log: HostRecording["logLines"];
   readonly #complaints = new ComplaintCounter();
   readonly #logged: LoggedComplaint[];
+  readonly #counts: ReplayedCounts | undefined;
   #watchedUntilMs = -Infinity;
 
-  constructor({ readings, logLines, changed }: HostRecording, phase: number) {
+  constructor({ readings, logLines, services, changed }: HostRecording, phase: number) {
     this.changedMs = changed?.atMs ?? Infinity;
+    this.#counts = services && new ReplayedCounts(services);
     this.#log = logLines;
     this.#logged = logLines.flatMap(({ atMs, line }) => {
       const found = complaintIn(line);
@@ -56,7 +59,12 @@ export class ReplayedHost {
       if (report !== undefined && !("unavailable" in report))
         this.samples = [
           ...this.samples.slice(1 - HISTORY_SAMPLES),
-          { ...report, atMs, complaints: this.#complaints.take() },
+          {
+            ...report,
+            atMs,
+            complaints: this.#complaints.take(),
+            ...(this.#counts && { services: this.#counts.take(atMs, report) }),
+          },
         ];
     }
   }
