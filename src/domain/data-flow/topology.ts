@@ -66,6 +66,8 @@ export type Path = {
    * stored.
    */
   isSelective?: boolean;
+  /** Their IDs. Absent in rows written by 0.5.0. */
+  selectors?: string[];
   /** The number of distinct routes from a receiver to the exporter. */
   paths?: number;
 };
@@ -149,6 +151,7 @@ const join = (paths: readonly Traced[], moreMs = 0): Traced => ({
   hasDeltas: paths.some((it) => it.hasDeltas),
   selection: [...new Set(paths.flatMap((it) => it.selection))],
   isSelective: paths.some((it) => it.isSelective === true),
+  selectors: [...new Set(paths.flatMap((it) => it.selectors ?? []))],
   paths: paths.reduce((sum, it) => sum + (it.paths ?? 0), 0),
   steps: [...new Set(paths.flatMap(({ steps }) => steps))],
 });
@@ -166,6 +169,7 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
       .map((it) => (it.signal === signal ? pathOf(it) : { ...pathOf(it), inputs: [], isDerived: true }));
     const settings = valueAt(config, ["connectors", id]);
     const path = join(paths, bufferMs(id, settings));
+    if (rowOf("connectors", id).passes !== "toAll") path.selectors?.push(id);
     return {
       ...path,
       hasDeltas: leavesDeltas(id, settings, path.hasDeltas),
@@ -185,7 +189,9 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
       path.delayMs += bufferMs(id, settings);
       path.warmsUp ||= warmsUp(id);
       path.hasDeltas = leavesDeltas(id, settings, path.hasDeltas);
-      if (selects(id)) path.selection.push(connectionOf(id, settings, undefined));
+      if (!selects(id)) continue;
+      path.selection.push(connectionOf(id, settings, undefined));
+      path.selectors?.push(id);
     }
     path.isSelective ||= path.selection.length > 0;
     path.steps.push(chainOf(config, pipeline));

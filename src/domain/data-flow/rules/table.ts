@@ -95,7 +95,7 @@ export const RULES: readonly Test[] = [
   row("memory_grew.window", "window", "grown", "count", "revert", memory),
   // A regular [service](../guides/services.md) is silent, and a processor's new, undeclared drops account for it.
   row("service_silent.dropped", "sum", "lost", "count", "revert", lostServices("silent", "count")),
-  // A service is silent for three times its longest pause, and no changed host delivers it.
+  // A service is silent for four times its longest pause, and no changed host delivers it.
   row("service_silent.quiet", "sum", "lost", "silence", "hold", lostServices("silent", "silence")),
   // The same although another changed host delivers it.
   row("service_silent.host", "sum", "lost", "history", "hold", lostServices("silent", "host")),

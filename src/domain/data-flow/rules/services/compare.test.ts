@@ -138,7 +138,13 @@ test.each<[string, Traffic, Options, string]>([
   ["gets the SDK's default name", then({ shop, "unknown_service:java": 30 }), {}, "regressed unnamed count"],
   ["is renamed", then({ shop, other: 30 }), {}, "unconfirmed silent silence"],
   ["stops without a drop", then({ shop }), {}, "unconfirmed silent silence"],
-  ["stops where another host delivers it", then({ shop }), { proved: true }, "unconfirmed silent host"],
+  ["stops where another host delivers it", then({ shop }), { proved: true }, "passed unknown"],
+  [
+    "may be filtered where another host delivers it",
+    then(THINNED),
+    { ...TOTAL, proved: true },
+    "unconfirmed silent host",
+  ],
   ["stops on unchanged hosts too", then({ shop }), { other: then({ shop }) }, "passed ended"],
   [
     "stops on unchanged hosts after the hold",
@@ -153,7 +159,7 @@ test.each<[string, Traffic, Options, string]>([
   ["is rare", every(40), {}, "passed unknown"],
   ["is slow, and not due", every(5), {}, "checking awaited"],
   ["is slow, and not due in an overridden wave", every(5), { isWaived: true }, "checking awaited"],
-  ["is slow, and dropped", every(5), { minutes: 16 }, "unconfirmed silent silence"],
+  ["is slow, and dropped", every(5), { minutes: 21 }, "unconfirmed silent silence"],
   ["hides in a declared total", then(THINNED), TOTAL, "unconfirmed silent silence"],
   ["hides in an overridden wave", then(THINNED), { ...TOTAL, isWaived: true }, "unconfirmed silent silence"],
   ["loses the declared share", then({ ...THINNED, audit: 18 }), TOTAL, "passed delivered"],

@@ -15,6 +15,9 @@ const REGULAR_MS = 120_000;
 /** So many items that come at random are all missing only once in 20,000 times. */
 const MISSED_ITEMS = 10;
 
+/** A host has many services, so each gets longer than a receiver does: 45 minutes by default. */
+const LONGEST = 1.5;
+
 type Case = {
   habit: ServiceHabit;
   outlet: Outlet;
@@ -103,7 +106,10 @@ function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: C
   const thinnedMs =
     kept > 0.9 ? 0 : ((outlet.before.signal === "traces" ? 10 : 1) * 1000 * MISSED_ITEMS * (1 - kept)) / (rate * kept);
   if (thinnedMs > 5 * rareWaitMs(policy)) return Infinity;
-  return Math.max(policy.windowMs, Math.min(rareWaitMs(policy), Math.max(3 * pauseMs, thinnedMs)) + outlet.lagMs);
+  return Math.max(
+    policy.windowMs,
+    Math.min(LONGEST * rareWaitMs(policy), Math.max(4 * pauseMs, thinnedMs)) + outlet.lagMs,
+  );
 }
 
 /** A restart moves such senders to other hosts. */
@@ -130,8 +136,10 @@ function evaluateSilence(at: Case): Verdict {
   const isOdd = isRegular && outlet.isTouched && !isProved && !hasRemoteSenders(host) && signals[signal].accepted > 0;
   const isExcused = isProved && !isCounted && (hasRemoteSenders(host) || !isRegular || !isSuspect);
   const waitMs = wasLost ? 0 : isSuspect || isOdd ? quietMs(at) : Infinity;
-  if (isExcused || waitMs === Infinity) return { state: "unknown" };
-  if (!covers(ms, waitMs)) return { state: isProved ? "unknown" : "awaited" };
+  // A filter shows what it does to a service only when that sends again.
+  const isNotDue = outlet.isFiltered && !isProved && quietMs(at) < Infinity && ms < 1.5 * (habit.pauseMs ?? 0);
+  if (isExcused || waitMs === Infinity) return { state: isNotDue ? "awaited" : "unknown" };
+  if (ms < waitMs - host.policy.windowMs / 10) return { state: isProved ? "unknown" : "awaited" };
   const [state, exporter = ""] = [isUnnamed ? "unnamed" : "silent", outlet.ids.at(-1)] as const;
   if ([...outlet.all.values()].some((it) => it.has(habit.name))) return { state, exporter, basis: "silence", drop: 1 };
   if (!isUnnamed && hasMoved(at, habit.rate)) return { state: "moved" };

@@ -34,6 +34,8 @@ export type Outlet = {
   mayThin: boolean;
   /** It can end a service, also by a new version or by what it does to scrapes. */
   mayCut: boolean;
+  /** It edits a path with a filter, whether or not that has dropped anything yet. */
+  isFiltered: boolean;
 };
 
 export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
@@ -89,10 +91,15 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
   );
 }
 
-function editsOf(signal: Signal, id: string, scene: Scene): Pick<Outlet, "isTouched" | "mayThin" | "mayCut"> {
+function editsOf(
+  signal: Signal,
+  id: string,
+  scene: Scene,
+): Pick<Outlet, "isTouched" | "mayThin" | "mayCut" | "isFiltered"> {
   const { change } = scene;
   const pair = pairOf(change.outputs, signal, id);
-  if (pair?.before == null || pair.after === null) return { isTouched: true, mayThin: false, mayCut: true };
+  if (pair?.before == null || pair.after === null)
+    return { isTouched: true, mayThin: false, mayCut: true, isFiltered: false };
   const { before, after, isTouched = true } = pair;
   const isReceiverEdited = change.inputs.some(
     (it) => it.signal === signal && it.isChanged && before.inputs.includes(it.before?.id ?? ""),
@@ -100,14 +107,15 @@ function editsOf(signal: Signal, id: string, scene: Scene): Pick<Outlet, "isTouc
   const isRewired = (after.paths ?? 0) < (before.paths ?? 0) || before.inputs.some((it) => !after.inputs.includes(it));
   const totals = scene.ledger.total.signals[signal];
   // Connectors and tail samplers do not count their drops.
-  const lacks =
-    after.isSelective === true && exportedBy(totals, [after.id]).sent < 0.95 * acceptedBy(totals, after.inputs);
+  const mayHide = after.selectors?.some((it) => !totals.processors.has(it)) ?? true;
+  const lacks = mayHide && exportedBy(totals, [after.id]).sent < 0.95 * acceptedBy(totals, after.inputs);
   const drops = isTouched && (lacks || totals.filtered > 0);
   const isEdited = isReceiverEdited || isRewired || drops;
   return {
     isTouched: isTouched || change.isComplete !== true,
+    isFiltered: isTouched && after.isSelective === true,
     mayThin: isEdited && slowedScrapeMs(signal, scene) === 0,
-    mayCut: isEdited || (isTouched && after.isSelective === true) || change.isComplete !== true,
+    mayCut: isEdited || (isTouched && mayHide) || change.isComplete !== true,
   };
 }
 
