@@ -18,6 +18,7 @@ const NAMES = [
   "pipelines",
   "forecast",
   "sample",
+  "services",
   "import",
   "secrets",
   "download",

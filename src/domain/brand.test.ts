@@ -16,6 +16,7 @@ test.each([
   ["server endpoint attribute", BRAND.attributes.serverEndpoint, "dev.myriarch.updater.server_endpoint"],
   ["image attribute", BRAND.attributes.imageCollectorVersion, "dev.myriarch.updater.image_collector_version"],
   ["predicate type of a key's statement", BRAND.releasePredicateType, "https://myriarch.dev/release/v1"],
+  ["service counts feature", BRAND.features.serviceCounts, "service_counts"],
   ["data flow feature", BRAND.features.dataFlow, "data_flow"],
   ["data flow capability and types", Object.values(BRAND.dataFlow).join(" "), "dev.myriarch.data-flow report watch"],
   ["status during an attempt", BRAND.statusUpdating, "StatusUpdating"],

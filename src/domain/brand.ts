@@ -35,6 +35,7 @@ export const BRAND = {
     diagnostics: "diagnostics",
     logs: "logs",
     samples: "samples",
+    serviceCounts: "service_counts",
   },
   /** The custom messages about a host's variables, files and logs. */
   diagnosticsCapability: "dev.myriarch.diagnostics",

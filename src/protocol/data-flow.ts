@@ -7,7 +7,7 @@ import type { CustomMessage } from "./messages.ts";
 
 const { capability, reportType, watchType } = BRAND.dataFlow;
 /** UTF-8 needs at most three bytes for a UTF-16 code unit. */
-const MAX_BYTES = 3 * FLOW_LIMITS.reportChars;
+const MAX_BYTES = 3 * (FLOW_LIMITS.reportChars + FLOW_LIMITS.serviceChars);
 const decoder = new TextDecoder();
 
 type Message = { customMessage?: CustomMessage };

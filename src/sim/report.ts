@@ -22,7 +22,7 @@ export function updaterState(
     get agentDescription() {
       const features = [
         ...(host.configHandover ? [BRAND.features.configHandover] : []),
-        ...(host.traffic === undefined ? [] : [BRAND.features.dataFlow]),
+        ...(host.traffic === undefined ? [] : [BRAND.features.dataFlow, BRAND.features.serviceCounts]),
       ];
       return {
         identifyingAttributes: new Map([

@@ -47,6 +47,7 @@ import type { RootKeeper } from "../verify/tuf-root.ts";
 import { credentialProblems, readTls, readToken } from "./setup/credentials.ts";
 import { logOutput } from "../files/log-output.ts";
 import type { Queue } from "../domain/sampling/reload.ts";
+import { CountSource } from "./data-flow/count-source.ts";
 
 export type UpdaterParts = {
   host: HostDeps;
@@ -126,6 +127,7 @@ function flowOf(settings: UpdaterSettings, { clock, log }: HostDeps, metrics: Me
   return new FlowReporting({
     source,
     complaints,
+    services: new CountSource({ ...metrics, log }),
     rejections: createRejectionSource({ tails, clock, log }),
     clock,
     log,

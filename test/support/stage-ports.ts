@@ -9,7 +9,12 @@ import { lowPort } from "./low-port.ts";
 const NAMES = [
   ["server", "metrics", "postgres", "temporal", "temporal-ui"],
   ["depot-1", "depot-2", "depot-3"].flatMap((depot) => [`${depot}-control`, `${depot}-read`]),
-  ["demo-1", "demo-2"].flatMap((host) => [`${host}-collector`, `${host}-supervisor`, `${host}-metrics`]),
+  ["demo-1", "demo-2"].flatMap((host) => [
+    `${host}-collector`,
+    `${host}-supervisor`,
+    `${host}-metrics`,
+    `${host}-counts`,
+  ]),
 ].flat();
 
 /** Call it before the first start. Returns the server's port. */

@@ -42,6 +42,8 @@ import { addEffects } from "./preview-effects.ts";
 import { previewFlow } from "./preview-flow.ts";
 import { addTraffic } from "./preview-traffic.ts";
 import { declaredEffect } from "../../domain/data-flow/gate/forecasts.ts";
+import { addUncounted } from "./preview-counting.ts";
+import { isRedefined } from "../../domain/commit/fleet-inputs.ts";
 
 export type Preview = {
   /** The applied commit. */
@@ -103,7 +105,7 @@ async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise
     agents: agents.length,
     unassigned: agents.filter(({ uid }) => assigned.get(uid)?.fleet === null).length,
     hostNames,
-    fleets: await previewFleets(tx, revision, { snapshot, agents, assigned, marks, stops }, now),
+    fleets: await previewFleets(tx, revision, { applied, snapshot, agents, assigned, marks, stops }, now),
     cancelled: orphans.filter(isShown),
     dropped: drops.map(({ choice, because }) => ({ ...choice, because })).filter(isShown),
     ...(visible !== null && {
@@ -118,6 +120,7 @@ async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise
 }
 
 type Hosts = Pick<Awaited<ReturnType<typeof findDrops>>, "marks"> & {
+  applied: Objects;
   snapshot: Objects;
   agents: PlanAgent[];
   assigned: Map<string, Assignment>;
@@ -128,7 +131,7 @@ type Hosts = Pick<Awaited<ReturnType<typeof findDrops>>, "marks"> & {
 async function previewFleets(
   tx: Db,
   { commit, objects, diff = false, visible = null }: PreviewRevision,
-  { snapshot, agents, assigned, marks, stops }: Hosts,
+  { applied, snapshot, agents, assigned, marks, stops }: Hosts,
   now: Date,
 ): Promise<PreviewedFleet[]> {
   const names = fleetsOf(snapshot).map(({ name }) => name);
@@ -163,6 +166,8 @@ async function previewFleets(
     fleets.push(await withUnresolved(tx, await previewOne(tx, input, { objects, leader, configs, now }), configs));
   }
   await addEffects(tx, fleets, { snapshot, agents, work }, configs);
+  const edited = fleets.filter((it) => it.targets.length > 0 || isRedefined(applied, snapshot, it.fleet));
+  addUncounted(edited, work, configs);
   await addTraffic(tx, fleets, now);
   if (diff) await addChanges(tx, fleets, { snapshot, agents, work });
   return fleets.toSorted((a, b) => (a.fleet < b.fleet ? -1 : 1));

@@ -10,6 +10,7 @@ import { releaseOf } from "../collectors/release.ts";
 import type { Release } from "../collectors/options.ts";
 import { renderFleet, sha256 } from "../repo/configurations.ts";
 import { ANY_HOST } from "../../domain/gitops/parse/read-sample.ts";
+import { uncounted } from "../../domain/fleet/count-services.ts";
 
 export type ConfigPair = { agents: string[]; configs: Pair<PlainMap>; releases: Pair<Release> };
 
@@ -22,7 +23,7 @@ export function configPairs(verdicts: Pair<Verdict>, fleet: Pair<Fleet>): Config
   for (const { name, agent } of own.length > 0 ? own : [ANY_HOST]) {
     const releases = { before: releaseOf(fleet.before, agent), after: releaseOf(fleet.after, agent) };
     const [before, after] = (["before", "after"] as const).map((side) => {
-      const rendered = renderConfig(verdicts[side], fleet[side], agent, releases[side].version, sha256);
+      const rendered = renderConfig(verdicts[side], uncounted(fleet[side]), agent, releases[side].version, sha256);
       return rendered.ok ? mapAt(readBack(new TextDecoder().decode(rendered.bytes), "1.2")) : undefined;
     });
     if (before === undefined || after === undefined) continue;

@@ -9,6 +9,7 @@ import type { TestSpec } from "../../domain/pipeline-test/test-schema.ts";
 import { releaseOf } from "../collectors/release.ts";
 import type { Release } from "../collectors/options.ts";
 import { renderFleet } from "../repo/configurations.ts";
+import { uncounted } from "../../domain/fleet/count-services.ts";
 
 export type Subject = { sample: string; config: PlainMap; release: Release; notes: string[] };
 /** Throws CannotTest. */
@@ -35,7 +36,7 @@ function named<T extends { name: string }>(all: readonly T[], name: string, key:
 function render(verdict: Verdict, spec: TestSpec): Subject {
   const fleet = named(fleets(verdict), spec.fleet ?? "", "fleet");
   const samples = spec.sample === undefined ? verdict.samples : [named(verdict.samples, spec.sample, "sample")];
-  const { configurations, unrendered } = renderFleet(verdict.objects, fleet, samples);
+  const { configurations, unrendered } = renderFleet(verdict.objects, uncounted(fleet), samples);
   const [first] = configurations;
   if (first === undefined) {
     const unmatched = `the selector of fleet ${fleet.name} does not match ${spec.sample ?? "any sample agent"}`;

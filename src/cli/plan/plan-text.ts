@@ -112,7 +112,7 @@ export function unchangedLines(it: PlanPreview, all: boolean): string[] {
 }
 
 const isQuiet = (it: Fleet): boolean =>
-  it.targets === 0 && it.outcome === "nothing" && it.leftOut + it.joiners + it.catchUp === 0;
+  it.targets === 0 && it.outcome === "nothing" && it.leftOut + it.joiners + it.catchUp === 0 && !it.effects?.length;
 
 const OUTCOME: Record<Fleet["outcome"], string> = {
   rollout: "starts a rollout",
@@ -141,6 +141,7 @@ export function fleetFields(it: Fleet): Field[] {
     ...(it.down > 0 ? [plural(it.down, "downgrade")] : []),
     ...(it.configs > 0 ? [plural(it.configs, "configuration change")] : []),
   ];
+  const uncounted = (it.effects ?? []).flatMap(({ code, message }) => (code === "services_not_counted" ? message : []));
   const hasTargets = it.targets > 0;
   const hasTimes = hasTargets && it.revoked === null;
   const blocked =
@@ -160,6 +161,8 @@ export function fleetFields(it: Fleet): Field[] {
     ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
     ["Window", hasTimes ? windowLines(it) : null],
     ["Missing on hosts", unresolvedLines(it)],
+    // With a configuration change, these are listed under the effects on the data.
+    ["Services", it.configs === 0 && uncounted.length > 0 ? uncounted : null],
     ["Data flow", flowWarnings(it)],
     ["No signed rollback", withoutRollback(it)],
     ["Joining", it.joiners === 0 ? null : `${plural(it.joiners, "host")}, in the last wave of the active rollout`],

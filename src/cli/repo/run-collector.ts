@@ -24,6 +24,7 @@ import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { renderFleet, type Configuration } from "./configurations.ts";
 import { CannotRun, type ReadRevision } from "./revision.ts";
+import { uncounted } from "../../domain/fleet/count-services.ts";
 
 export type CollectorOptions = FetchOptions & {
   fetchCollectors?: boolean;
@@ -122,7 +123,7 @@ async function checkFleets(
 
 const renderingsOf = ({ objects, samples }: Verdict, fleet: Fleet): (Configuration & { release: Release })[] =>
   samples.flatMap((sample) =>
-    renderFleet(objects, fleet, [sample]).configurations.map((it) => ({
+    renderFleet(objects, uncounted(fleet), [sample]).configurations.map((it) => ({
       ...it,
       release: releaseOf(fleet, sample.agent),
     })),

@@ -213,7 +213,7 @@ function moveItems(config, series, items, isBackendDown) {
     const [signal] = name.split("/");
     const [receiver] = asList(pipeline.get("receivers"));
     const unit = ITEM_NAMES[signal];
-    if (unit === undefined || receiver === "nop") continue;
+    if (unit === undefined || receiver === "nop" || name.includes(COUNTING)) continue;
     add(`receiver_accepted_${unit}_total{receiver="${receiver}"}`, items);
     let left = items;
     for (const id of asList(pipeline.get("processors")).filter((one) => /^filter(?:\/|$)/.test(one))) {
@@ -222,6 +222,10 @@ function moveItems(config, series, items, isBackendDown) {
       add(`processor_outgoing_items_total{processor="${id}",otel_signal="${signal}"}`, left);
     }
     for (const id of asList(pipeline.get("exporters"))) {
+      if (id.includes(COUNTING)) {
+        sendCounts(config, id, signal, left);
+        continue;
+      }
       const outcome = exportOutcome(asMap(config.get("exporters")).get(id), isBackendDown);
       const queue = `{exporter="${id}",data_type="${signal}"}`;
       const waiting = left + (series.get(`exporter_queue_size${queue}`) ?? 0) * ITEMS_PER_REQUEST;
@@ -234,6 +238,34 @@ function moveItems(config, series, items, isBackendDown) {
   }
 }
 
+// ---- counts by service, as OTLP in protobuf
+
+const COUNTING = "/myriarch-counts";
+/** Items for each service, out of 20. */
+const SERVICES = { checkout: 10, search: 6, payments: 3, audit: 1 };
+
+const varint = (n) => (n < 128 ? [n] : [128 + (n % 128), ...varint(Math.floor(n / 128))]);
+
+function field(number, ...parts) {
+  const body = Buffer.concat(parts.map((part) => Buffer.from(part)));
+  return Buffer.concat([Buffer.from([number * 8 + 2, ...varint(body.length)]), body]);
+}
+
+function sendCounts(config, connector, signal, items) {
+  const [exporters] = scalarsOf(config.get("connectors").get(connector.replace("forward/", "count/")));
+  const attribute = (key, value) => field(1, field(1, key), field(2, value));
+  const sentAt = attribute("myriarch.sent_at", [3 * 8, ...varint(Date.now())]);
+  const counts = Object.entries(SERVICES).map(([name, share]) => {
+    const point = Buffer.alloc(9, 6 * 8 + 1);
+    point.writeBigInt64LE(BigInt(Math.round((items * share) / 20)), 1);
+    const metric = field(2, field(1, signal), field(2, exporters), field(7, field(1, point)));
+    return field(1, field(1, attribute("service.name", field(1, name)), sentAt), field(2, metric));
+  });
+  const url = `${config.get("exporters").get(`otlp_http${COUNTING}`).get("endpoint")}/v1/metrics`;
+  const request = { method: "POST", body: Buffer.concat(counts), signal: AbortSignal.timeout(2_000) };
+  fetch(url, request).catch(() => {}); // the updater may be down
+}
+
 /** Unlike a real collector, it opens no default port, because a machine has several demo hosts. */
 async function serveMetrics(config) {
   const metrics = asMap(asMap(asMap(config.get("service")).get("telemetry")).get("metrics"));
@@ -242,11 +274,15 @@ async function serveMetrics(config) {
   const { existsSync } = await import("node:fs");
   const series = new Map();
   let moved = 0;
-  return await listen({ host: "127.0.0.1", port: Number(port) }, (_, response) => {
-    const uptime = process.uptime();
+  const advance = (uptime) => {
     const total = Math.floor(uptime * ITEMS_PER_SECOND);
     moveItems(config, series, total - moved, existsSync(process.env.DEMO_BACKEND_DOWN_FILE ?? ""));
     moved = total;
+  };
+  if (config.get("exporters").has(`otlp_http${COUNTING}`)) setInterval(() => advance(process.uptime()), 1_000).unref();
+  return await listen({ host: "127.0.0.1", port: Number(port) }, (_, response) => {
+    const uptime = process.uptime();
+    advance(uptime);
     series.set("process_uptime_seconds_total", uptime).set("process_memory_rss_bytes", process.memoryUsage.rss());
     response.writeHead(200, { "content-type": "text/plain; version=0.0.4" });
     response.end(Array.from(series, ([name, value]) => `otelcol_${name} ${value}\n`).join(""));

@@ -27,6 +27,7 @@ import {
 } from "./real-host.ts";
 import { openDemoRepository, type DemoRepository } from "./repository.ts";
 import { prepareServer, type DemoServer, type ServerOptions } from "./server.ts";
+import { COUNTS_PORT_VARIABLE } from "../../domain/fleet/count-services.ts";
 
 export type StageOptions = {
   dataDir: string;
@@ -39,6 +40,8 @@ export type StageOptions = {
   postgresSettings?: ServicesOptions["postgresSettings"];
   temporalSettings?: readonly string[];
   pollInterval?: ServerOptions["pollInterval"];
+  /** Whether the demo fleet of a new repository counts by service. */
+  countsServices?: boolean;
   /** Starts these hosts too, while the server's worker is still starting. */
   hosts?: HostOptions;
   /** Runs while PostgreSQL and Temporal start. The server starts only after it has finished. */
@@ -128,14 +131,14 @@ async function checkOwnTemporal({ temporalAddress, temporalUiUrl }: Services): P
 /** Creates the files and database rows that the programs need. */
 async function prepare(
   services: Services,
-  { pollInterval }: StageOptions,
+  { pollInterval, countsServices }: StageOptions,
 ): Promise<Pick<Stage, "credentials" | "repository" | "depots" | "server">> {
   const { path, ports } = services.folder;
   const credentials = await firstCredentials(services, path);
   const authority = await openSigningAuthority(join(path, "authority"));
   const mirror = join(path, "mirror");
   await buildDemoMirror({ folder: mirror, authority });
-  const repository = await openDemoRepository(join(path, "git"));
+  const repository = await openDemoRepository(join(path, "git"), countsServices);
   const depots = await prepareDepots(path, ports);
   await registerDepots(services, depots);
   const server = await prepareServer({
@@ -236,6 +239,7 @@ export async function startHost(
       healthTimeout,
       ...(applyTimeout !== undefined && { applyTimeout }),
     },
+    env: { [COUNTS_PORT_VARIABLE]: String(await ports.take(`${name}-counts`)) },
     log: stage.log,
     ...options,
   });

@@ -2,14 +2,14 @@
  * Extracts the components and pipelines of a configuration. Every defined component counts, because a collector
  * rejects an unknown component even if no pipeline uses it.
  */
-import { componentsOf, pipelinesOf } from "../collector/config.ts";
+import { definedComponents, pipelinesOf } from "../collector/config.ts";
 import { parseId, RENAMES } from "../collector/id.ts";
 
 export type ConfigNeeds = { components: string[]; pipelines: string[] };
 
 /** `data` is the parsed YAML. Component names have the form `receivers/otlp`, and are sorted and unique. */
 export function needsOf(data: unknown): ConfigNeeds {
-  const components = componentsOf(data).map(({ section, id }) => `${section}/${parseId(id).type}`);
+  const components = definedComponents(data).map(({ section, id }) => `${section}/${parseId(id).type}`);
   const pipelines = pipelinesOf(data).map(({ id }) => id);
   return { components: [...new Set(components)].toSorted(), pipelines: pipelines.toSorted() };
 }

@@ -19,8 +19,7 @@ export type Component = { section: ComponentSection; id: string };
 export const listAt = (data: unknown, ...path: string[]): unknown[] => [valueAt(data, path) ?? []].flat();
 export const textsAt = (data: unknown, ...path: string[]): string[] =>
   listAt(data, ...path).filter((item) => typeof item === "string");
-const entriesOf = (value: unknown): [string, unknown][] =>
-  isMap(value) ? Object.entries(value).filter(([id]) => !isCounting(id)) : [];
+const entriesOf = (value: unknown): [string, unknown][] => (isMap(value) ? Object.entries(value) : []);
 
 /** `path` has dots, as in the catalog. */
 export const settingAt = (settings: unknown, path: string | undefined): unknown =>
@@ -43,7 +42,7 @@ export function pipelineOf(id: string, lists: unknown): Pipeline {
 }
 
 export const pipelinesOf = (config: unknown): Pipeline[] =>
-  entriesOf(writtenPipelines(config)).map(([id, lists]) => pipelineOf(id, lists));
+  entriesOf(writtenPipelines(config)).flatMap(([id, lists]) => (isCounting(id) ? [] : pipelineOf(id, lists)));
 
 /** For comparing configurations: equivalent spellings become equal. */
 export function wiringOf(written: unknown): Wiring {
@@ -89,9 +88,13 @@ export function listedIds(config: unknown, section: ComponentSection): string[] 
   return [...new Set(pipelinesOf(config).flatMap((it) => roles.flatMap((role) => it[role])))];
 }
 
+/** Includes the components that count by service. */
+export const definedComponents = (config: unknown): Component[] =>
+  COMPONENT_SECTIONS.flatMap((section) => entriesOf(valueAt(config, [section])).map(([id]) => ({ section, id })));
+
 /** The defined components. */
 export const componentsOf = (config: unknown): Component[] =>
-  COMPONENT_SECTIONS.flatMap((section) => entriesOf(valueAt(config, [section])).map(([id]) => ({ section, id })));
+  definedComponents(config).filter(({ id }) => !isCounting(id));
 
 /** The components that run: they are both defined and listed. */
 export const usedComponents = (config: unknown): (Component & { settings: unknown })[] =>

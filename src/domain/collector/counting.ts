@@ -2,5 +2,5 @@
 
 export const COUNTING_NAME = "myriarch-counts";
 
-/** For the ID of a component or a pipeline. */
+/** For the ID of a component or a pipeline, or a text that may contain one. */
 export const isCounting = (id: unknown): boolean => typeof id === "string" && id.includes(`/${COUNTING_NAME}`);

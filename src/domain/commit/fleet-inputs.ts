@@ -15,7 +15,7 @@ export function inputsOf(objects: Objects, fleet: string): string[] {
   return [`Fleet/${fleet}`, ...(chain.ok ? chain.blueprints : []).map(({ name }) => `Blueprint/${name}`)];
 }
 
-/** Whether the fleet's version, parameters or blueprints differ between two snapshots. True if either is missing. */
+/** Whether the fleet's version, parameters, counting or blueprints differ between two snapshots. True if either is missing. */
 export function isRedefined(before: Objects | undefined, after: Objects | undefined, name: string): boolean {
   return before === undefined || after === undefined || definitionOf(before, name) !== definitionOf(after, name);
 }
@@ -25,7 +25,7 @@ function definitionOf(snapshot: Objects, name: string): string {
   if (spec === undefined) return "";
   const chain = chainOf(snapshot, spec.blueprint);
   const blueprints = chain.ok ? chain.blueprints.map((blueprint) => blueprint.spec) : [];
-  return canonicalJson([spec.version ?? null, spec.parameters, blueprints]);
+  return canonicalJson([spec.version ?? null, spec.parameters, spec.countServices ?? null, blueprints]);
 }
 
 /** Whether the inventory changed. That can affect any fleet, because its next host may get variables from there. */

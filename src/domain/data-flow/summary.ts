@@ -5,9 +5,9 @@
 import type { Complaints } from "./complaints.ts";
 import type { Offered } from "./offered.ts";
 import type { ServiceCounts } from "./services/counts.ts";
+import type { Signal } from "./signal.ts";
 
-export const SIGNALS = ["traces", "metrics", "logs"] as const;
-export type Signal = (typeof SIGNALS)[number];
+export { SIGNALS, type Signal } from "./signal.ts";
 
 /** `id` is the component's ID, such as `otlp_http/backend`. It comes from the host and is untrusted text. */
 type Component = { id: string; signal: Signal };

@@ -24,7 +24,7 @@ export const FLOW_LIMITS = {
   errors: 20,
   reportChars: 32 * 1024,
   /** The counts by service come on top. */
-  serviceChars: 96 * 1024,
+  serviceChars: 192 * 1024,
   minWindowMs: 100,
   maxWindowMs: 600_000,
   minEveryMs: 1_000,

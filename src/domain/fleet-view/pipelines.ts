@@ -2,6 +2,7 @@
 import { isMap, isNode, isScalar, isSeq, parseDocument, type Pair } from "yaml";
 import { pipelineOf, type Pipeline as Lists } from "../collector/config.ts";
 import { linesOf } from "../yaml-lines.ts";
+import { isCounting } from "../collector/counting.ts";
 
 export const COMPONENT_KINDS = ["receiver", "processor", "connector", "exporter"] as const;
 
@@ -16,7 +17,7 @@ export function parsePipelines(yaml: string): { pipelines: Pipeline[]; component
   const counter = linesOf(yaml);
   const entriesOf = (node: unknown): { id: string; value: unknown; lines: LineRange }[] =>
     pairsOf(node).flatMap(({ key, value }) => {
-      if (!isScalar(key) || !key.range) return [];
+      if (!isScalar(key) || !key.range || isCounting(key.value)) return [];
       // A block's range includes its final line break.
       const end = yaml.slice(0, (isNode(value) ? value.range?.[1] : undefined) ?? key.range[1]).trimEnd().length;
       const lines = { first: counter.linePos(key.range[0]).line, last: counter.linePos(end - 1).line };

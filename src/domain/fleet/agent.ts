@@ -1,4 +1,5 @@
 /** The facts about one collector that fleet decisions use. */
+import type { CountingFacts } from "../data-flow/services/support.ts";
 import type { FleetLimit } from "./fleet-patterns.ts";
 export type FleetAgent = {
   uid: string;
@@ -19,4 +20,6 @@ export type FleetAgent = {
   attributes: Record<string, unknown>;
   /** Absent means live. Only live agents can contest a host name. */
   live?: boolean;
+  /** Absent for a sample agent. */
+  counting?: CountingFacts;
 };

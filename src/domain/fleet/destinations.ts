@@ -5,6 +5,7 @@ import { isMap } from "../agents/config-compare.ts";
 import { valueAt } from "../value-at.ts";
 import { isWithin } from "./fleet-patterns.ts";
 import { isHarmlessParameter, readAddress, type Dialect, type ReadAddress } from "./destination-address.ts";
+import { isCounting } from "../collector/counting.ts";
 
 /**
  * `name` is the list entry that would allow the destination. It never includes a URL path or credentials, so it is safe
@@ -37,7 +38,7 @@ export function destinationsOf(rendered: unknown): Destination[] {
   const wiring = wiringOf(rendered);
   const exporters = valueAt(wiring.config, ["exporters"]);
   if (typeof exporters === "string") return addressesAt({ path: ["exporters"], dialect: "grpc" }, exporters);
-  const defined = Object.keys(isMap(exporters) ? exporters : {});
+  const defined = Object.keys(isMap(exporters) ? exporters : {}).filter((id) => !isCounting(id));
   const service = valueAt(wiring.config, ["service"]);
   // If a host supplies the pipelines, any exporter can be in use.
   const isOpen = JSON.stringify((isMap(service) ? writtenPipelines(wiring.config) : service) ?? null).includes("${");

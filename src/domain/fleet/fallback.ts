@@ -10,6 +10,7 @@ import { leavesOf, type Leaf, type Origin } from "./config-tree.ts";
 import { renderText } from "./render.ts";
 import { parametersFor, scopeFor } from "./scope.ts";
 import { compileTemplate, TemplateError, withoutLeadingDots } from "./template.ts";
+import { uncounted } from "./count-services.ts";
 
 export type FallbackFacts = {
   /** Null means that no pod has the attribute. */
@@ -55,7 +56,8 @@ export function renderFallback(
     return problem === undefined ? [] : [`blueprint ${use.origin.blueprint}, ${pathText(use.origin.path)}: ${problem}`];
   });
   if (problems.length > 0) return { problems: [...new Set(problems)] };
-  const rendered = renderText(snapshot, fleet, agent, version, NO_IDENTITY);
+  // The image may lack the components that count.
+  const rendered = renderText(snapshot, uncounted(fleet), agent, version, NO_IDENTITY);
   return "text" in rendered ? { text: rendered.text } : { problems: rendered.problems.map(({ message }) => message) };
 }
 

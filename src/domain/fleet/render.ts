@@ -18,6 +18,8 @@ import { dataOf, parametersFor, readKey, scopeFor } from "./scope.ts";
 import { findMistyped } from "./template-types.ts";
 import { TemplateError } from "./template.ts";
 import type { RenderCode, RenderProblem, RenderWarning } from "./render-problem.ts";
+import { withCounting, type Counting } from "../data-flow/services/render.ts";
+import { countingConflicts, countingFor } from "./count-services.ts";
 
 export type Rendered =
   | { ok: true; bytes: Uint8Array; hash: Uint8Array }
@@ -99,7 +101,7 @@ export function renderText(
   const applies = recipe.fragments.map(({ when }) => when === undefined || isTrue(when, scope, refused));
   return refused.length > 0
     ? { problems: refused }
-    : renderOnce(recipe, scope, applies, fleet.destinations !== undefined);
+    : renderOnce(recipe, scope, applies, fleet.destinations !== undefined, countingFor(fleet, agent, version));
 }
 
 function isTrue(when: Condition, scope: Record<string, unknown>, problems: RenderProblem[]): boolean {
@@ -129,9 +131,10 @@ function renderOnce(
   scope: Record<string, unknown>,
   applies: readonly boolean[],
   isLimited: boolean,
+  counting: Counting | undefined,
 ): RenderedText {
   const { tree, reads } = recipe.merged(applies);
-  const key = `${[isLimited, ...applies].map(Number).join("")}\n${readKey(scope, reads)}`;
+  const key = `${[isLimited, ...applies].map(Number).join("")}${JSON.stringify(counting?.attributes) ?? ""}\n${readKey(scope, reads)}`;
   const kept = rendered.get(recipe) ?? createRenderingCache<RenderedText>(CACHE_SIZE);
   rendered.set(recipe, kept);
   const known = kept.get(key);
@@ -150,7 +153,7 @@ function renderOnce(
   const fragments = recipe.fragments.filter((_, index) => applies[index]);
   const config = problems.length > 0 ? merged : insertProcessors(merged, fragments, problems);
   warnings.push(...findReordered(config, fragments));
-  const made = problems.length > 0 ? { problems } : finish(recipe, config, warnings);
+  const made = problems.length > 0 ? { problems } : finish(recipe, config, warnings, counting);
   const outcome = isLimited && "text" in made ? { ...made, destinations: destinationsOf(config) } : made;
   kept.set(key, outcome, key.length + OUTCOME_SIZE + ("text" in outcome ? outcome.text.length : 0));
   return outcome;
@@ -191,20 +194,21 @@ function renderLeaf(leaf: Leaf, scope: object, problems: RenderProblem[]): Plain
   }
 }
 
-function finish(recipe: Recipe, config: Plain, warnings: readonly RenderWarning[]): RenderedText {
+function finish(recipe: Recipe, config: Plain, warnings: readonly RenderWarning[], counting?: Counting): RenderedText {
   const blueprint = recipe.blueprints.at(-1)?.name ?? "";
   const origin: Origin = { blueprint, path: ["spec", "config"] };
   const size = createMeasure();
   size.add(config);
   if (size.isSpent()) return { problems: [{ code: "invalid_config", message: TOO_LARGE, origin }] };
-  const problems = validateCollectorConfig(config).map(({ path, message, hint }): RenderProblem => ({
+  const found = [...validateCollectorConfig(config), ...countingConflicts(config, counting !== undefined)];
+  const problems = found.map(({ path, message, hint }): RenderProblem => ({
     code: "invalid_config",
     message: path.length === 0 ? message : `${pathText(path)}: ${message}`,
     ...(hint === undefined ? {} : { hint }),
     origin: { ...origin, path: [...origin.path, ...path] },
   }));
   if (problems.length > 0) return { problems };
-  const text = emitYaml(config as PlainMap);
+  const text = emitYaml((counting === undefined ? config : withCounting(config, counting)) as PlainMap);
   if (text !== undefined) return { text, components: componentsOf(config), warnings, mistakes: findMistakes(config) };
   const message =
     "the configuration cannot be serialized: check its values for NUL, invalid Unicode and infinite numbers";

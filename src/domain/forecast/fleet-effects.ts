@@ -6,6 +6,7 @@ import { isPlainMap, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { plural } from "../plural.ts";
 import type { FleetEffect } from "../api-schemas/plan.ts";
 import { configEffects, needText, NEW_REFERENCE, newReferences, type ConfigEffect } from "./config-effects.ts";
+import { withoutCounting } from "../data-flow/services/render.ts";
 
 /**
  * A group of hosts with the same old and new configuration. `effects` is null if they have no configuration from
@@ -21,7 +22,7 @@ export function compareTexts({ before, after }: { before: string; after: string 
 }
 
 function configIn(text: string): PlainMap {
-  const data = parseRendered(text);
+  const data = withoutCounting(parseRendered(text));
   return isPlainMap(data) ? data : {};
 }
 

@@ -208,3 +208,7 @@ test("a new version or parameter needs no comparison", () => {
   ];
   expect(mayHaveRisks({ objects: [was] }, { objects: [is] })).toBe(false);
 });
+
+test("a fleet that stops counting by service loses a gate", () => {
+  expect(gates([fleet("a", "countServices: {}")], [fleet("a")])).toBe("countServices removed");
+});

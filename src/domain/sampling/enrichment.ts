@@ -3,7 +3,7 @@
  * pipeline is split there with a `forward` connector. A copy of them in the tap would keep a second cache of all pods.
  */
 import { z } from "zod";
-import { isConnector, pipelinesOf, writtenPipelines, type Pipeline } from "../collector/config.ts";
+import { isConnector, pipelinesOf, textsAt, writtenPipelines, type Pipeline } from "../collector/config.ts";
 import { rowOf } from "../collector/id.ts";
 import { SIGNALS } from "../data-flow/summary.ts";
 import { HEAD_SUFFIX, TAP_NAME } from "./limits.ts";
@@ -30,12 +30,14 @@ export function splitsOf(config: unknown): Split[] {
       (id) =>
         !isConnector(config, id) && all.filter((it) => it.signal === signal && it.receivers.includes(id)).length === 1,
     );
-  return all.filter(ownsInput).flatMap(({ id, signal, receivers, processors, exporters }, at) => {
+  return all.filter(ownsInput).flatMap(({ id, signal, receivers, processors }, at) => {
     const behind = { receivers, processors: leadingEnrichment(processors) };
     const end = processors.findLastIndex((it) => behind.processors.includes(it)) + 1;
     if (end === 0 || !SIGNALS.some((it) => it === signal)) return [];
     const connector = `forward/${TAP_NAME}-${at}`;
     const head = { receivers, processors: processors.slice(0, end), exporters: [connector] };
+    // As written, because the connector that counts by service must stay.
+    const exporters = textsAt(writtenPipelines(config), id, "exporters");
     const tail = { receivers: [connector], processors: processors.slice(end), exporters };
     const parts: Split["parts"] = [
       [id + HEAD_SUFFIX, head],

@@ -1,13 +1,14 @@
 /** The flow reports of a simulated host. They follow the real updater's rules, with simulated traffic as their source. */
 import { BRAND } from "../../domain/brand.ts";
 import { FlowReporter } from "../../domain/data-flow/reporter.ts";
-import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
+import { FLOW_TIMING, type FlowReport } from "../../domain/data-flow/summary.ts";
 import type { CustomSender } from "../../protocol/agent-client.ts";
 import { reportMessage, watchIn } from "../../protocol/data-flow.ts";
 import type { ConfigMap, ServerToAgent } from "../../protocol/messages.ts";
 import type { Fault } from "../fault.ts";
 import type { HostProfile } from "../plan.ts";
 import { FLOW_FAULTS, Traffic, type FlowFault, type TrafficSettings } from "./traffic.ts";
+import { countedAttributes, servicesOf } from "./sim-services.ts";
 
 /** The first of the host's flow faults that applies to this version and configuration. */
 export function flowFaultOf(faults: readonly Fault[], version: string, config: ConfigMap): FlowFault | undefined {
@@ -26,6 +27,8 @@ export class SimFlow {
   private timer: NodeJS.Timeout | undefined;
   private running: { version: string; config: ConfigMap } | undefined;
   private outages = 0;
+  private attributes: readonly string[] | undefined;
+  private counted = { uptimeMs: 0, items: 0 };
 
   constructor(host: HostProfile, { reportEveryMs, fastEveryMs, ...spec }: TrafficSettings) {
     this.host = host;
@@ -40,6 +43,7 @@ export class SimFlow {
   collectorStarted(version: string, config: ConfigMap): void {
     const { running } = this;
     this.running = { version, config };
+    this.attributes = countedAttributes(config);
     this.traffic.start(performance.now(), flowFaultOf(this.host.faults, version, config));
     if (running !== undefined && (running.version !== version || running.config !== config)) this.noteChange();
   }
@@ -80,7 +84,15 @@ export class SimFlow {
       reading === undefined
         ? this.reporter.noteFailure(nowMs, "unreachable")
         : this.reporter.noteReading(reading, { newRun: Date.now().toString(36), restarts: 0 });
-    if (report !== undefined) this.client?.sendCustom(reportMessage(report));
+    if (report !== undefined) this.client?.sendCustom(reportMessage(this.withServices(report)));
     this.schedule();
+  }
+
+  private withServices(report: FlowReport): FlowReport {
+    if (this.attributes === undefined || !("run" in report) || report.exporters[0] === undefined) return report;
+    const [{ uptimeMs, windowMs }, last, items] = [report, this.counted, this.traffic.exported()];
+    this.counted = { uptimeMs, items };
+    const before = uptimeMs - windowMs === last.uptimeMs ? last.items : items * (1 - windowMs / uptimeMs);
+    return { ...report, services: servicesOf(this.attributes, report.exporters[0], [before, items]) };
   }
 }

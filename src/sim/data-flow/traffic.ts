@@ -92,6 +92,12 @@ export class Traffic {
     };
   }
 
+  /** All items that have reached the exporter in this run, as of the last reading. */
+  exported(): number {
+    const { sent = 0, failed = 0, queued = 0 } = this.run ?? {};
+    return sent + failed + queued;
+  }
+
   /** The window since the last call, as the server would store it. For tests that need no connection. */
   sample(atMs: number): FlowSample | undefined {
     const reading = this.read(atMs);

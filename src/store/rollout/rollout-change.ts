@@ -19,6 +19,7 @@ import {
   type StopCause,
 } from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../database.ts";
+import { countingIn, withoutCounting } from "../../domain/data-flow/services/render.ts";
 
 type RolloutName = { fleet: string; n: number };
 
@@ -83,7 +84,13 @@ async function readConfigChanges(
 
 const digest = (text: string): string => hash("sha256", text, "hex").slice(0, 16);
 export const readSettings = (bytes: Uint8Array | null | undefined): Settings =>
-  settingsOf(bytes == null ? {} : parseRendered(Buffer.from(bytes).toString("utf8")), digest);
+  settingsOf(bytes == null ? {} : asInGit(parseRendered(Buffer.from(bytes).toString("utf8"))), digest);
+
+/** The counting's components follow the pipelines, and would look like parts of a stopped change that a fix has kept. */
+function asInGit(config: unknown): unknown {
+  const countServices = countingIn(config)?.attributes.join();
+  return countServices === undefined ? config : { ...(withoutCounting(config) as object), countServices };
+}
 
 /** Parses each configuration once, when it is asked for. `stored`: hashes to read from the database. */
 export async function createSettingsReader(

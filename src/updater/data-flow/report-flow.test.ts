@@ -47,6 +47,7 @@ async function reportTimes(
       }),
     },
     complaints: new ComplaintSource({ tails: [], clock: systemClock, log: { warn: () => undefined } }),
+    services: { follow: async () => undefined, take: () => undefined, close: async () => undefined },
     rejections: async () => ({ rejections: [] }),
     clock: { ...systemClock, monotonicMs: () => nowMs, sleep },
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },

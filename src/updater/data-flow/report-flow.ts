@@ -11,11 +11,19 @@ import type { ServerToAgent } from "../../protocol/messages.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { ComplaintSource, Consent } from "./complaint-source.ts";
+import type { CountSource } from "./count-source.ts";
 import type { ErrorSource } from "./error-source.ts";
 import type { MetricsSource } from "./metrics-source.ts";
 import type { RejectionSource } from "./rejection-source.ts";
 
-type Deps = { source: MetricsSource; rejections: RejectionSource; complaints: ComplaintSource; clock: Clock; log: Log };
+type Deps = {
+  source: MetricsSource;
+  rejections: RejectionSource;
+  complaints: ComplaintSource;
+  services: Pick<CountSource, "follow" | "take" | "close">;
+  clock: Clock;
+  log: Log;
+};
 
 /**
  * How long a report waits for errors from the log. It is short because a window ends when the server receives the
@@ -57,12 +65,13 @@ export class FlowReporting {
 
   /** Resolves when `signal` is aborted. Without `errors` and `consent`, reports have no text from the log. */
   async run(isUpdating: () => boolean, signal: AbortSignal, errors?: ErrorSource, consent?: Consent): Promise<void> {
-    const { clock, log } = this.deps;
+    const { services, clock, log } = this.deps;
     signal.addEventListener("abort", () => this.wake.abort(), { once: true });
     while (!signal.aborted) {
       if (this.wake.signal.aborted) this.wake = new AbortController();
       let waitMs: number = FLOW_TIMING.fastEveryMs;
       try {
+        await services.follow();
         if (this.isAccepted) waitMs = Math.min(waitMs, await this.poll(isUpdating(), errors, consent));
         await this.deps.source.followFiles();
       } catch (error) {
@@ -71,6 +80,7 @@ export class FlowReporting {
       }
       await clock.sleep(waitMs, this.wake.signal).catch(() => undefined); // woken early
     }
+    await services.close();
   }
 
   private receive(message: ServerToAgent): void {
@@ -83,7 +93,7 @@ export class FlowReporting {
 
   /** Reports if a reading is due. Returns the time until the next one. */
   private async poll(isUpdating: boolean, errors?: ErrorSource, consent?: Consent): Promise<number> {
-    const { source, complaints, clock } = this.deps;
+    const { source, complaints, services, clock } = this.deps;
     const { reporter } = this;
     const stamp = source.configStamp();
     if (isUpdating || stamp !== (this.stamp ?? stamp)) reporter.noteChange(clock.monotonicMs());
@@ -95,7 +105,10 @@ export class FlowReporting {
       if ("unavailable" in read) this.send(reporter.noteFailure(clock.monotonicMs(), read.unavailable));
       else {
         const counts = reporter.noteReading(read, { newRun, restarts: read.restarts });
-        const report = counts !== undefined && "run" in counts ? { ...counts, complaints: complaints.take() } : counts;
+        const report =
+          counts !== undefined && "run" in counts
+            ? { ...counts, complaints: complaints.take(), services: services.take(counts, read.toMs) }
+            : counts;
         const isSummary = report !== undefined && "run" in report;
         this.send(isSummary && errors !== undefined ? await this.withErrors(report, read.toMs, errors) : report);
       }

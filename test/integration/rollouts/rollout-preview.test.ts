@@ -12,6 +12,8 @@ import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { configureHosts } from "../../support/rows/configure-hosts.ts";
 import { applySnapshot, createRolloutWorld, type World } from "../../support/worlds/rollout-world.ts";
 import { mentioning } from "../../support/mentioning.ts";
+import { COUNTING_NEEDS } from "../../../src/domain/data-flow/services/support.ts";
+import { putComponentSet } from "../../../src/store/agent/agent-components.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -270,4 +272,34 @@ test("a preview has the hosts' traffic since their last restart, or the fleet's 
 
   await storeFlowReports(world.pool, [report(b.uid, 10, "new", 50)]);
   expect(await traffic()).toMatchObject([{ bytesPerSecond: null }]);
+});
+
+test("only hosts that can count by service are changed for it, and the preview explains the others", async () => {
+  const { pool, fleet } = world;
+  for (const name of ["able", "unlinked", "lacking", "old-updater"]) await world.hosts.add(`${name}-${fleet}`);
+  const update = (change: string, kind: string, name: string) =>
+    pool.query(`update agents set ${change} where kind = $1 and host_name = $2`, [kind, `${name}-${fleet}`]);
+  const listens = `attributes = '${JSON.stringify({ [BRAND.attributes.features]: BRAND.features.serviceCounts })}'`;
+  for (const [name, needs] of Object.entries({ able: COUNTING_NEEDS, lacking: COUNTING_NEEDS.slice(1) })) {
+    const names = [...needs, "receivers/otlp", "exporters/debug", "exporters/otlphttp"];
+    const components = { exporters: { otlp_http: {} } };
+    await putComponentSet(pool, { credential: "token:t", hash: Buffer.from(name), components, names }, new Date());
+    await update(`components_hash = '${name}'`, "collector", name);
+    await update(listens, "updater", name);
+  }
+  await update(`${listens}, collector_uid = null, link = 'none'`, "updater", "unlinked");
+  const plain = objectsOf("0.160.0");
+  await configureHosts(pool, plain);
+  await apply(`plain-${fleet}`, plain);
+
+  const shown = fleetOf(await preview(plain.with(0, object("Fleet", fleet, { ...plain[0]?.spec, countServices: {} }))));
+  expect(shown.targets.map(({ hostName }) => hostName).toSorted()).toEqual([`able-${fleet}`, `unlinked-${fleet}`]);
+  expect(shown.effects?.toSorted((a, b) => (a.message < b.message ? -1 : 1))).toMatchObject([
+    { code: "services_not_counted", message: mentioning("connectors/count") },
+    { code: "services_not_counted", message: mentioning("updater") },
+  ]);
+
+  await pool.query("delete from plan_marks");
+  await update(listens, "updater", "old-updater");
+  expect((await pool.query("select kind from plan_marks where is_urgent")).rows).toEqual([{ kind: "host" }]);
 });

@@ -8,14 +8,16 @@ import { SERVICE_LIMITS } from "./counts.ts";
 import type { Arrival } from "./tally.ts";
 
 export const SENT_AT = "myriarch.sent_at";
+/** Of an attribute. */
+export const VALUE_BYTES = 512;
 
 /** `sentAtMs`: the Unix time at which the collector sent the count. */
 export type SentArrival = Arrival & { sentAtMs: number };
 
-/** `attributes`: as given to `withCounting`. A malformed body has no counts. */
+/** `attributes`: as given to `withCounting`. Each service of a group is listed once. A malformed body has no counts. */
 export function arrivalsIn(body: Uint8Array, attributes: readonly string[]): SentArrival[] {
-  const [reader, arrivals] = [new Reader(body), [] as SentArrival[]];
-  const groups = new Map<string, string[]>();
+  const reader = new Reader(body);
+  const groups = new Map<string, { exporters: string[]; byName: Map<string, SentArrival> }>();
   try {
     for (const resource of reader.all({ from: 0, to: body.length }, 1)) {
       const { name, sentAtMs } = identityOf(reader, reader.all(resource, 1)[0], attributes);
@@ -23,18 +25,24 @@ export function arrivalsIn(body: Uint8Array, attributes: readonly string[]): Sen
         const title = reader.text(metric, 1);
         const signal = SIGNALS.find((it) => it === title);
         if (signal === undefined) continue;
-        const description = reader.text(metric, 2);
-        const exporters = groups.get(description) ?? exportersIn(description);
-        groups.set(description, exporters);
+        const description = reader.text(metric, 2, 8 * VALUE_BYTES);
+        const key = `${signal} ${description}`;
+        const group = groups.get(key) ?? {
+          exporters: exportersIn(description),
+          byName: new Map<string, SentArrival>(),
+        };
+        groups.set(key, group);
         const count = reader.fixed64(reader.all(reader.all(metric, 7)[0], 1)[0], 6);
-        if (count > 0 && count < 2 ** 32) arrivals.push({ signal, exporters, name, count, sentAtMs });
+        if (count <= 0 || count >= 2 ** 32) continue;
+        const sum = count + (group.byName.get(name)?.count ?? 0);
+        group.byName.set(name, { signal, exporters: group.exporters, name, count: sum, sentAtMs });
       }
     }
   } catch (error) {
     if (error instanceof RangeError) return [];
     throw error;
   }
-  return arrivals;
+  return [...groups.values()].flatMap(({ byName }) => [...byName.values()]);
 }
 
 const exportersIn = (description: string): string[] =>
@@ -89,9 +97,11 @@ class Reader {
     return found;
   }
 
-  text(message: Span | undefined, field: number): string {
+  text(message: Span | undefined, field: number, maxBytes = VALUE_BYTES): string {
     const span = this.all(message, field)[0];
-    return span === undefined ? "" : UTF8.decode(this.bytes.subarray(span.from, span.to));
+    return span === undefined
+      ? ""
+      : UTF8.decode(this.bytes.subarray(span.from, Math.min(span.to, span.from + maxBytes)));
   }
 
   integer(message: Span | undefined, field: number): number | undefined {

@@ -1,5 +1,5 @@
 /** How many items of each service a collector passed to its exporters in one window. */
-import type { Signal } from "../summary.ts";
+import type { Signal } from "../signal.ts";
 
 /**
  * `name` is the `service.name`, or else `attribute=value` for the first of the fleet's other identifying attributes. It

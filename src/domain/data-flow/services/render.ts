@@ -1,12 +1,13 @@
 /** Adds the components with which a collector counts its exports by service, and sends the counts to its updater. */
 import { isMap } from "../../agents/config-compare.ts";
 import { isConnector, pipelinesOf, writtenPipelines } from "../../collector/config.ts";
-import { COUNTING_NAME } from "../../collector/counting.ts";
+import { COUNTING_NAME, isCounting } from "../../collector/counting.ts";
 import { valueAt } from "../../value-at.ts";
 import { isLocalExporter } from "../components.ts";
 import { SIGNALS, type Signal } from "../summary.ts";
-import { SENT_AT } from "./arrivals.ts";
+import { SENT_AT, VALUE_BYTES } from "./arrivals.ts";
 import { groupKey, SERVICE_LIMITS } from "./counts.ts";
+import { rowOf } from "../../collector/id.ts";
 
 /** `endpoint` is the URL of the updater's listener. */
 export type Counting = { attributes: readonly string[]; endpoint: string };
@@ -19,10 +20,10 @@ const copyOf = (section: unknown): Section => (isMap(section) ? { ...section } :
 const KEPT = /^keep_keys\(resource\.attributes, \["service\.name"(.*)\]\)$/;
 const ITEMS: Readonly<Record<Signal, string>> = { traces: "spans", metrics: "datapoints", logs: "logs" };
 
-/** Returns `config` itself if it has nothing to count. */
+/** Returns `config` itself if it has nothing to count, or no place for the components. */
 export function withCounting<Config>(config: Config, counting: Counting): Config {
   const groups = groupsOf(config);
-  if (groups.length === 0) return config;
+  if (groups.length === 0 || !isExtensible(config)) return config;
   const copy = (section: string): Section => copyOf(valueAt(config, [section]));
   const [connectors, pipelines] = [copy("connectors"), copyOf(writtenPipelines(config))];
   const steps = stepsOf(counting);
@@ -55,13 +56,38 @@ export function countingIn(config: unknown): Counting | undefined {
   return { attributes: Array.from(kept.matchAll(/"([^"]+)"/g), ([, name = ""]) => name), endpoint };
 }
 
+/** The configuration as its blueprint has it. A section that only the counting used is left out. */
+export function withoutCounting(config: unknown): unknown {
+  if (countingIn(config) === undefined) return config;
+  const strip = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.filter((it) => !isCounting(it));
+    if (!isMap(value)) return value;
+    const own = Object.entries(value).filter(([id, it]) => !isCounting(id) && !hasOnlyCounting(it));
+    return Object.fromEntries(own.map(([id, it]) => [id, strip(it)]));
+  };
+  return strip(config);
+}
+
+const keysOf = (section: unknown): string[] => Object.keys(copyOf(section));
+const hasOnlyCounting = (section: unknown): boolean => keysOf(section).length > 0 && keysOf(section).every(isCounting);
+
+/** False if an addition could replace a section that a reference supplies, or be replaced through a key like `a::b`. */
+function isExtensible(config: unknown): boolean {
+  const { processors, connectors, exporters, service } = copyOf(config);
+  return (
+    [processors, connectors, exporters].every((it) => typeof it !== "string") &&
+    ![config, service, writtenPipelines(config)].flatMap(keysOf).some((key) => key.includes("::"))
+  );
+}
+
 function groupsOf(config: unknown): Group[] {
   const ends = SIGNALS.flatMap((signal) => {
     const all = pipelinesOf(config).flatMap(({ id, ...it }) => {
       const exporters = it.exporters.filter((one) => !isConnector(config, one)).toSorted();
+      const sends = exporters.some((one) => rowOf("exporters", one).sendsTo !== "nothing");
       // Nothing can be added to a list that a variable supplies.
       const isList = Array.isArray(valueAt(writtenPipelines(config), [id, "exporters"]));
-      return it.signal === signal && isList && exporters.length > 0 ? { id, signal, exporters } : [];
+      return it.signal === signal && isList && sends ? { id, signal, exporters } : [];
     });
     const real = all.filter((it) => !it.exporters.every(isLocalExporter));
     return real.length > 0 ? real : all;
@@ -81,7 +107,7 @@ const stepsOf = ({ attributes }: Counting): Section => ({
         context: "resource",
         statements: [
           `keep_keys(resource.attributes, ${JSON.stringify(["service.name", ...attributes])})`,
-          "truncate_all(resource.attributes, 512)",
+          `truncate_all(resource.attributes, ${VALUE_BYTES})`,
           `set(resource.attributes["${SENT_AT}"], UnixMilli(Now()))`,
         ],
       },

@@ -3,6 +3,7 @@ import { parse, satisfies, validRange } from "semver";
 import { z } from "zod";
 import { fleetPatterns } from "../../access/fleet-roles.ts";
 import { duration, exactlyOne, freeForm, reference, refuse, selector, share, versionText } from "./fields.ts";
+import { SERVICE_LIMITS } from "../../data-flow/services/counts.ts";
 
 const choice = z
   .strictObject({
@@ -131,6 +132,26 @@ const hosts = z
   })
   .meta({ description: "How long the fleet's hosts live. By default, an offline host is expected to return." });
 
+const countServices = z
+  .strictObject({
+    attributes: z
+      .array(
+        z.string().regex(/^[\w./-]{1,64}$/, "must be the name of a resource attribute, such as k8s.namespace.name"),
+      )
+      .max(SERVICE_LIMITS.attributes)
+      .optional()
+      .meta({
+        description:
+          "Resource attributes that identify data without a `service.name`. The first one that is set counts.",
+        examples: [["k8s.namespace.name"]],
+      }),
+  })
+  .meta({
+    description:
+      "Makes the collectors count what they export by service, so that the data flow gate notices a lost service. " +
+      "`{}` turns it on.",
+  });
+
 export const fleetSpec = z
   .strictObject({
     selector: selector.meta({
@@ -174,5 +195,6 @@ export const fleetSpec = z
     update,
     follows: follows.optional(),
     hosts: hosts.optional(),
+    countServices: countServices.optional(),
   })
   .meta({ description: "Assigns a configuration and a version to a set of collectors." });

@@ -14,9 +14,9 @@ export const OUTCOMES: Record<FleetPlan["outcome"], string> = {
   nothing: "No rollout",
 };
 
-/** No host of the fleet changes, and none is skipped. */
+/** No host of the fleet changes, none is skipped, and there is no warning. */
 export const isUnaffected = (it: FleetPlan): boolean =>
-  it.targets === 0 && it.outcome === "nothing" && it.leftOut + it.joiners + it.catchUp === 0;
+  it.targets === 0 && it.outcome === "nothing" && it.leftOut + it.joiners + it.catchUp === 0 && !it.effects?.length;
 
 const planName = ({ revision, commit }: Plan): string => {
   if (commit === null || commit === revision) return `Commit ${shortCommit(commit ?? revision)}`;

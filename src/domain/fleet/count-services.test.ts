@@ -1,0 +1,119 @@
+import { expect, test } from "vitest";
+import { needsOf } from "../agents/config-needs.ts";
+import { isRedefined } from "../commit/fleet-inputs.ts";
+import { countingIn, withoutCounting } from "../data-flow/services/render.ts";
+import { COUNTING_NEEDS, type CountingFacts } from "../data-flow/services/support.ts";
+import { topologyOf } from "../data-flow/topology.ts";
+import { referencesOf } from "../diagnostics/references.ts";
+import { parsePipelines } from "../fleet-view/pipelines.ts";
+import { configurationKey } from "../forecast/configuration-key.ts";
+import { compareTexts } from "../forecast/fleet-effects.ts";
+import { SPECS, type Fleet, type GitObject } from "../gitops/kinds.ts";
+import { ANY_HOST } from "../gitops/parse/read-sample.ts";
+import { findMistakes } from "../lint/classic-mistakes.ts";
+import { withTap } from "../sampling/tap.ts";
+import { listeningPorts } from "../updater/listening-ports.ts";
+import type { Plain } from "../gitops/parse/plain-json.ts";
+import type { FleetAgent } from "./agent.ts";
+import { validateCollectorConfig } from "./collector-config.ts";
+import { destinationsOf } from "./destinations.ts";
+import { parseRendered } from "./parse-rendered.ts";
+import { renderConfig } from "./render.ts";
+
+const to = (...exporters: string[]) => ({ receivers: ["otlp"], exporters });
+const CONFIG = {
+  receivers: { otlp: { protocols: { grpc: {} } } },
+  processors: { k8s_attributes: {} },
+  connectors: { forward: {} },
+  exporters: { kafka: {}, debug: {}, otlp_http: { endpoint: "https://otlp.example.com" } },
+  service: {
+    pipelines: {
+      logs: to("otlp_http", "kafka"),
+      "logs/debug": to("debug"),
+      "logs/first": to("forward"),
+      "logs/second": { receivers: ["forward"], exporters: ["kafka", "otlp_http"] },
+      metrics: to("debug"),
+      traces: { ...to("kafka"), processors: ["k8s_attributes"] },
+    },
+  },
+};
+const object = (kind: "Fleet" | "Blueprint", spec: object) =>
+  ({ kind, name: "a", metadata: { name: "a" }, spec: SPECS[kind].parse(spec) }) as GitObject;
+const fleetOf = (more: object = {}) => object("Fleet", { selector: {}, blueprint: "a", ...more }) as Fleet;
+const [OFF, ON] = [fleetOf(), fleetOf({ countServices: { attributes: ["k8s.namespace.name"] } })];
+const BLUEPRINT = object("Blueprint", { config: CONFIG });
+
+function render(fleet: Fleet, host: Partial<FleetAgent> = {}, version = "0.161.0", blueprint = BLUEPRINT): string {
+  const agent = { ...ANY_HOST.agent, serviceName: "otelcol-contrib", version: "0.161.0", ...host };
+  const made = renderConfig({ objects: [blueprint] }, fleet, agent, version, (bytes) => bytes);
+  return made.ok ? new TextDecoder().decode(made.bytes) : made.code;
+}
+const [before, after] = [render(OFF), render(ON)];
+const [plain, counted] = [parseRendered(before) as Plain, parseRendered(after) as Plain];
+
+test("counts once for each set of exporters, at the end of the pipelines", () => {
+  expect(validateCollectorConfig(counted)).toEqual([]);
+  expect(countingIn(counted)?.attributes).toEqual(["k8s.namespace.name"]);
+  expect(needsOf(counted).components).toEqual(expect.arrayContaining(COUNTING_NEEDS));
+  expect(counted).toMatchObject({
+    connectors: { "count/myriarch-counts-2": { logs: { logs: { description: "kafka otlp_http" } } } },
+    service: {
+      pipelines: {
+        ...CONFIG.service.pipelines,
+        logs: to("otlp_http", "kafka", "count/myriarch-counts-2"),
+        "logs/second": { exporters: ["kafka", "otlp_http", "count/myriarch-counts-2"] },
+        metrics: to("debug", "forward/myriarch-counts-1"),
+        traces: to("kafka", "count/myriarch-counts-0"),
+      },
+    },
+  });
+});
+
+test("the added components change nothing that is read from a configuration", () => {
+  for (const read of [withoutCounting, topologyOf, destinationsOf, listeningPorts, referencesOf, findMistakes])
+    expect(read(counted), read.name).toEqual(read(plain));
+  expect(JSON.stringify(parsePipelines(after))).not.toContain("myriarch");
+  expect(compareTexts({ before, after }, 1)).toMatchObject({ effects: [], references: [] });
+});
+
+test("the setting redefines a fleet, and keeps its forecasts valid", () => {
+  const keyOf = (fleet: Fleet) => configurationKey([BLUEPRINT], fleet, (bytes) => Buffer.from(String(bytes.length)));
+  expect([keyOf(ON), "countServices" in OFF.spec]).toEqual([keyOf(OFF), false]);
+  expect(isRedefined({ objects: [BLUEPRINT, OFF] }, { objects: [BLUEPRINT, ON] }, "a")).toBe(true);
+});
+
+test("a sample that splits a pipeline keeps its counting", () => {
+  const tapped = withTap(after, "", "", undefined, true);
+  expect(tapped?.behind).toEqual([{ receivers: ["otlp"], processors: ["k8s_attributes"] }, null]);
+  expect(validateCollectorConfig(parseRendered(tapped?.text ?? "") as Plain)).toEqual([]);
+});
+
+const build = { names: COUNTING_NEEDS, hasOtlpHttp: true };
+test.each<[string, boolean, Partial<CountingFacts>, Partial<FleetAgent>?, string?]>([
+  ["a complete build", true, {}],
+  ["a custom build with its own numbering", true, {}, { serviceName: "acme", version: "0.3.0" }, "0.4.0"],
+  ["contrib without a list of components", true, { build: "unreported" }],
+  ["core without such a list", false, { build: "unreported" }, { serviceName: "otelcol" }],
+  ["a list that has not arrived", false, { build: "pending" }],
+  ["a missing component", false, { build: { ...build, names: COUNTING_NEEDS.slice(1) } }],
+  ["only otlphttp", false, { build: { ...build, hasOtlpHttp: false } }],
+  ["an old updater or none", false, { hasListener: false }],
+  ["an upgrade from an old version", false, {}, { version: "0.145.0" }],
+  ["a downgrade to an old version", false, {}, {}, "0.145.0"],
+])("a host with %s counts: %s", (_, counts, facts, host, version) => {
+  expect(render(ON, { ...host, counting: { hasListener: true, build, ...facts } }, version)).toBe(
+    counts ? after : before,
+  );
+});
+
+test.each<[object, Fleet, boolean]>([
+  [{ exporters: { ...CONFIG.exporters, "otlp_http/myriarch-counts": {} } }, OFF, true],
+  [{ "exporters::otlp_http/myriarch-counts": {} }, OFF, true],
+  [{ connectors: {}, service: { pipelines: { "logs/myriarch-counts": to("kafka") } } }, OFF, true],
+  [{ receivers: { otlp: { protocols: { grpc: { endpoint: "0.0.0.0:14319" } } } } }, ON, true],
+  [{ receivers: { otlp: { protocols: { grpc: { endpoint: "0.0.0.0:14319" } } } } }, OFF, false],
+  [{ processors: "${file:/etc/processors.yaml}" }, ON, false],
+])("a blueprint with %j is refused or left alone", (more, fleet, isRefused) => {
+  const text = render(fleet, {}, "0.161.0", object("Blueprint", { config: { ...CONFIG, ...more } }));
+  expect([text === "invalid_config", text.includes("myriarch")]).toEqual([isRefused, false]);
+});

@@ -1,0 +1,49 @@
+/** Applies a fleet's `countServices` to its hosts. */
+import { definedComponents, respell, writtenPipelines } from "../collector/config.ts";
+import { COUNTING_NAME, isCounting } from "../collector/counting.ts";
+import type { Counting } from "../data-flow/services/render.ts";
+import { hostObstacle } from "../data-flow/services/support.ts";
+import type { Fleet } from "../gitops/kinds.ts";
+import { listeningPorts } from "../updater/listening-ports.ts";
+import type { FleetAgent } from "./agent.ts";
+import type { ConfigProblem } from "./collector-config.ts";
+
+export const COUNTS_PORT_VARIABLE = "MYRIARCH_COUNTS_PORT";
+const COUNTS_PORT = 14_319;
+const ENDPOINT = `http://127.0.0.1:\${env:${COUNTS_PORT_VARIABLE}:-${COUNTS_PORT}}`;
+
+/** A sample agent stands for a host with a current updater and the fleet's collector. */
+export function whyUncounted({ spec }: Fleet, agent: FleetAgent, version: string): string | undefined {
+  if (agent.counting !== undefined) return hostObstacle(agent.counting, agent.serviceName, [agent.version, version]);
+  const distribution = spec.version?.distribution ?? (agent.serviceName || "otelcol-contrib");
+  return hostObstacle({ hasListener: true, build: "unreported" }, distribution, [version]);
+}
+
+export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): Counting | undefined {
+  const setting = fleet.spec.countServices;
+  if (setting === undefined || whyUncounted(fleet, agent, version) !== undefined) return undefined;
+  return { attributes: setting.attributes ?? [], endpoint: ENDPOINT };
+}
+
+/** For running a configuration away from its hosts. */
+export const uncounted = (fleet: Fleet): Fleet => ({ ...fleet, spec: { ...fleet.spec, countServices: undefined } });
+
+/** The name is reserved in every fleet, because no other check looks at a component that has it. */
+export function countingConflicts(written: unknown, counts: boolean): ConfigProblem[] {
+  const ports = counts ? listeningPorts(written).filter((it) => it.port === COUNTS_PORT && it.on !== "other") : [];
+  const config = JSON.stringify(written).includes(COUNTING_NAME) ? respell(written) : {};
+  const paths = definedComponents(config).flatMap(({ section, id }) => (isCounting(id) ? [[section, id]] : []));
+  if (paths.length === 0 && isCounting(JSON.stringify(writtenPipelines(config)))) paths.push(["service"]);
+  return [
+    ...paths.map((path) => ({
+      path,
+      message: `names that start with ${COUNTING_NAME} are reserved for a fleet's countServices`,
+      hint: "rename the component or pipeline, or remove it and set countServices",
+    })),
+    ...ports.map(({ what }) => ({
+      path: [],
+      message: `${what} listens on port ${COUNTS_PORT}, which countServices needs`,
+      hint: "choose another port",
+    })),
+  ];
+}
