@@ -131,7 +131,7 @@ const SLOW_PARTS: Readonly<Record<string, Part>> = {
   "slow-hosts": part("host", "ansible credentials diagnostics reports"),
   "slow-server": part(
     "integration",
-    "server/doctor server/embedded-lifecycle server/lifecycle server/outage server/telemetry-and-rotation server/unattended-server",
+    "server/doctor server/embedded-lifecycle server/lifecycle server/lost-stops server/outage server/telemetry-and-rotation server/unattended-server",
   ),
   "slow-pages": part("browser", "add-host artifacts audit frame git tokens"),
   "slow-flow": part("browser", "real-flow"),

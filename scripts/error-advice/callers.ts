@@ -107,16 +107,12 @@ export const SERVER = {
   },
   database_unavailable: {
     cause: "PostgreSQL is down, unreachable, read-only, over a quota or out of connections.",
-    advice: "Restore PostgreSQL. The servers reconnect automatically.",
+    advice:
+      "Restore PostgreSQL. The servers reconnect automatically. A stop whose answer has `keptStop` [is repeated for you](../operate/troubleshooting.md#postgresql-is-down-or-cannot-write).",
   },
   database_full: {
-    cause: "PostgreSQL cannot write. Standalone mode [freezes all fleets](../operate/standalone.md#a-full-disk).",
+    cause: "PostgreSQL cannot write. Standalone mode [releases its reserve](../operate/standalone.md#a-full-disk).",
     advice: "Free some space, and repeat the request. Never delete files in PostgreSQL's folder.",
-  },
-  stop_not_stored: {
-    cause:
-      "PostgreSQL is down, full or read-only, so the [stop is kept in memory](../operate/troubleshooting.md#postgresql-is-down-or-cannot-write). While it is unreachable, other replicas are not held, and the message says so.",
-    advice: "Repair PostgreSQL without restarting the server. Then check that the stop has taken effect.",
   },
   temporal_unavailable: {
     cause: "Temporal is down or unreachable.",

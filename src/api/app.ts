@@ -142,7 +142,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
     limits: deps.limits ?? LIMITS,
   };
   if (deps.identity?.rules.requiredForTwoPerson === true) await withdrawTokenApprovals(deps.pool, deps.now());
-  const onError = keepFailedStops(app, deps.keptStops ?? createKeptStops(deps.pool, deps.log), deps.now);
+  const onError = keepFailedStops(app, deps.keptStops ?? createKeptStops(deps.log), deps.now);
   guard(app, auth);
   rejectMalformedRequests(app);
   await app.register(apiV1(deps, auth, onError), { prefix: "/api/v1" });

@@ -21,7 +21,7 @@ export const RESERVE_BYTES = 64 * MIB;
 export const REFILL_BYTES = 4 * RESERVE_BYTES;
 
 /** A disk counts as full while PostgreSQL can still create a WAL segment. */
-export const isRunningOut = (freeBytes: number): boolean => freeBytes < 32 * MIB;
+const isRunningOut = (freeBytes: number): boolean => freeBytes < 32 * MIB;
 
 /** The reserve returns only with ample room. `missing`: there is none, and no room for one. */
 export function reserveAction(freeBytes: number, reservedBytes: number): "release" | "fill" | "missing" | undefined {

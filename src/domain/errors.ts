@@ -184,17 +184,6 @@ export const ERRORS = {
     tell: "operator",
     says: () => "the database's disk is full, so the request may have had no effect; free some space and repeat it",
   },
-  stop_not_stored: {
-    status: 503,
-    handling: "retry",
-    tell: "operator",
-    says: (d: { isAnnounced: boolean }) =>
-      `the database has not confirmed this stop, so this API process repeats it until it is stored or refused. Until then, ${
-        d.isAnnounced
-          ? "no update starts in any fleet"
-          : "this process starts no update, but another replica or an executor can if it reaches the database first"
-      }. A wrong token or name is refused only then, and a restart of this process loses the stop, so check the result when the database works again`,
-  },
   temporal_unavailable: {
     status: 503,
     handling: "retry",

@@ -30,6 +30,9 @@ import { logOutput } from "../files/log-output.ts";
 import { watchDisks } from "./disks.ts";
 import { keepNotifyingInOutage } from "./notify-in-outage.ts";
 import { watchStalls } from "./watch-stalls.ts";
+import { openPresence } from "../api/stops/presence.ts";
+import { marksFolderOf } from "../api/stops/stop-marks.ts";
+import { watchApiProcesses } from "./watch-api-processes.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const POOL_SIZE = 20;
@@ -47,7 +50,8 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   const onEventError = (err: unknown): void => log.warn({ err }, "failed to read events");
   const hub = await createEventHub({ pool, listener, now, onError: onEventError });
   onEnd(() => hub.close());
-  const keptStops = createKeptStops(pool, log);
+  const keptStops = createKeptStops(log, await openPresence(pool, marksFolderOf(settings.artifacts), log));
+  onEnd(() => keptStops.close());
   const opamp = createOpampServer({ pool, listener, settings, keys, log, now, beforeSending: keptStops.announce });
   const depotTokens = await followDepotTokens(settings.depots, log);
   onEnd(await watchRestore({ pool, opamp, log, depotTokens }));
@@ -112,6 +116,7 @@ const startBackgroundJobs = (settings: ServerSettings, shared: Shared, log: Logg
   keepReencrypting(shared.pool, shared.keys, log),
   keepVersionHistory(shared.pool, log),
   watchDisks(settings, "api", shared.pool, log),
+  watchApiProcesses({ ...shared, folder: marksFolderOf(settings.artifacts), role: "api", log }),
   watchStalls({ ...shared, hasGit: settings.gitops.url !== undefined }, log),
   keepNotifyingInOutage(settings, shared.pool, log),
 ];

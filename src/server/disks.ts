@@ -14,7 +14,7 @@ import type { Role } from "./supervise.ts";
 const CHECK_MS = 60_000;
 const absent = (): undefined => undefined;
 
-/** The folders that the role writes to. The API role has none. */
+/** The folders that the role writes to. The API role writes only empty files. */
 export const workFolders = (settings: ServerSettings, role: Role | undefined): string[] =>
   role === "api" ? [] : [settings.artifacts.stagingDir, cloneDirOf(settings)];
 

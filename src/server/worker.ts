@@ -26,6 +26,8 @@ import { workflowOptions } from "./workflow-options.ts";
 import { watchDisks } from "./disks.ts";
 import { keepNotifyingInOutage } from "./notify-in-outage.ts";
 import { watchDatabase } from "./watch-database.ts";
+import { marksFolderOf } from "../api/stops/stop-marks.ts";
+import { watchApiProcesses } from "./watch-api-processes.ts";
 
 const POOL_SIZE = 20;
 const RETRY_MS = 1_000;
@@ -63,6 +65,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
   onEnd(watchDisks(settings, "worker", shared.pool, log));
   onEnd(keepNotifyingInOutage(settings, shared.pool, log));
   onEnd(watchDatabase(settings, shared.pool, log));
+  onEnd(watchApiProcesses({ ...shared, folder: marksFolderOf(settings.artifacts), role: "worker", log }));
   const record = await startTracing(settings, "worker", { pool: shared.pool, log, onEnd });
   const connection = await connect(settings, log, signal);
   onEnd(() => connection.close());

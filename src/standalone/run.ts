@@ -37,9 +37,8 @@ import { checkConfig, prepareFolder, readSettings, writeConfig } from "./configu
 import { offerContext } from "./context.ts";
 import { ADMIN, openInstallation, validTokens } from "./credentials.ts";
 import { withDatabase } from "./database.ts";
-import { createDiskGuard, type DiskGuard } from "./disk-guard.ts";
 import { endLeftovers, keepRotatingLogs, PROBE_MS, programAnswers, startDepot, startServer } from "./programs.ts";
-import { relieveDisk, warnOfMissingReserve } from "./reserve.ts";
+import { keepReserve, relieveDisk, warnOfMissingReserve } from "./reserve.ts";
 import { prepareSecrets } from "./secret-files.ts";
 import {
   checkAccount,
@@ -64,7 +63,6 @@ type Plan = {
   external: External;
   addresses: Addresses;
   server: ServerSettings;
-  disk: DiskGuard;
   configWith(temporal: EmbeddedTemporal | undefined): Mapping;
 };
 /** Starts a process, and restarts it until the installation stops. */
@@ -97,7 +95,7 @@ export async function runStandalone(options: StandaloneOptions): Promise<void> {
     const plan = await makePlan(folder, options);
     await startServices(plan, folder, keep, signal);
     await (options.server ? serve(plan, options, keep, signal) : standBy(plan, keep, signal));
-    void plan.disk.watch(signal);
+    void keepReserve(plan.layout, log, signal);
     keepRotatingLogs(plan.layout.logs, log);
     await ended;
   } catch (error) {
@@ -143,8 +141,7 @@ async function makePlan({ path, ports }: DataFolder, flags: StandaloneOptions): 
   for (const warning of await prepareSecrets(layout, state.installation === undefined)) log(warning);
   // Relative paths in the settings mean the same here as in the child processes.
   process.chdir(path);
-  const disk = createDiskGuard(layout, flags.server && !external.database ? server : undefined, log);
-  return { layout, state, external, addresses, server, disk, configWith };
+  return { layout, state, external, addresses, server, configWith };
 }
 
 /**
@@ -212,8 +209,7 @@ async function serve(plan: Plan, flags: StandaloneOptions, keep: Keep, signal: A
   await keep("the depot", () => startDepot(layout, signal), programAnswers);
   const restore = { isFirst: state.isRestored === true, withoutDepot: flags.withoutDepot };
   for (const line of await continueRestore(layout, server, restore, signal)) log(line);
-  const start = () => plan.disk.check().then(() => startServer(layout, signal));
-  await keep("the server", start, programAnswers).catch(adviseOnPort);
+  await keep("the server", () => startServer(layout, signal), programAnswers).catch(adviseOnPort);
   // Only now, so that a URL whose port was taken is not kept.
   const served = [...new Set([...(state.served ?? []), url])];
   await saveState(layout.state, { ...installed, served, isRestored: undefined });

@@ -29,6 +29,15 @@ const NAME = "myriarch-listen";
 export const isListening = (id: string): string =>
   `exists (select from pg_stat_activity where datname = current_database() and application_name = '${NAME} ' || ${id})`;
 
+/** Identifies the listening connection of this process. It changes when the database restarts or fails over. */
+export async function readListenerSession(db: Db, id: string): Promise<string | undefined> {
+  const { rows } = await db.query<{ session: string | null }>(
+    "select max(backend_start)::text as session from pg_stat_activity where application_name = $1",
+    [`${NAME} ${id}`],
+  );
+  return rows[0]?.session ?? undefined;
+}
+
 /** Counts the processes other than `id` that listen to this database. */
 export async function countOtherListeners(db: Db, id: string): Promise<number> {
   const { rowCount } = await db.query(

@@ -19,6 +19,7 @@ import { readFindings, SUSPECT_FLEETS } from "./restore-check/findings.ts";
 import { dropCheck, PAUSED_BY_RESTORE } from "./restore-check/outage.ts";
 import { noteNotification } from "./notify/notifications.ts";
 import { applyEvent } from "./rollout/write-lifecycle.ts";
+import { forgetAbsent } from "./stops/api-processes.ts";
 
 const AUDITED = { principal: "system", object: "installation", outcome: "accepted" } as const;
 type Name = { fleet: string; n: number };
@@ -109,6 +110,7 @@ async function reportDetected(tx: Db, data: { fleet: string | null; evidence: st
 
 async function pauseEverything(tx: Db, hold: Pause, now: Date): Promise<string[]> {
   await dropCheck(tx);
+  await forgetAbsent(tx, null);
   await lockSending(tx);
   // Lock the fleets, so that a running plan finishes first and the next one sees the hold.
   await tx.query("select from fleets order by name for update");

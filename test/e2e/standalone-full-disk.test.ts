@@ -60,17 +60,6 @@ async function fillDisk(meanwhile?: () => Promise<void>): Promise<void> {
   }
 }
 
-async function loseAPause(): Promise<void> {
-  await control("unfreeze");
-  // Their next rows then need new pages.
-  for (const table of ["freezes", "control_requests"]) await query(`truncate ${table}`);
-  await fillDisk(async () => {
-    const { code, err } = await run("pause linux/1 --reason test");
-    expect([code > 0, err]).toEqual([true, expect.stringContaining("stop_not_stored")]);
-  });
-  await expect.poll(servers, WAIT).toEqual([]);
-}
-
 describe.skipIf(spawnSync("unshare", ["-m", "true"]).status !== 0)("a full disk", { timeout: PATIENCE_MS }, () => {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), `myriarch-test-${process.pid}-`));
@@ -92,38 +81,35 @@ myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-fil
     await rm(folder, { recursive: true, force: true });
   });
 
-  test("releases the reserve, and freezes all fleets", async () => {
+  test("releases the reserve", async () => {
     await untilRollout({ state: "waiting_approval" });
     await expect.poll(() => statSync(at("reserve")).size, WAIT).toBe(RESERVE_BYTES);
-    expect(await freezes()).toEqual([]);
     await fillDisk();
-    await expect.poll(freezes, WAIT).toEqual(FROZEN);
-    expect(existsSync(at("reserve"))).toBe(false);
-    expect(await query("select from notifications where kind = 'freeze_started'")).toHaveLength(1);
+    await expect.poll(() => existsSync(at("reserve")), WAIT).toBe(false);
+    expect(await freezes()).toEqual([]);
   });
 
-  test("without a reserve stops the server until the freeze is stored", async () => {
-    await loseAPause();
-    freeSome();
-    await expect.poll(servers, WAIT).not.toEqual([]);
-    expect(await freezes()).toEqual(FROZEN);
-  });
-
-  test("is remembered by the next start, which warns that the reserve is used", async () => {
-    await loseAPause();
+  test("refuses a pause, for which the next start freezes all fleets", async () => {
+    // Its next row then needs a new page.
+    await query("truncate control_requests");
+    await fillDisk(async () => {
+      const { code, err } = await run("pause linux/1 --reason test");
+      expect([code, err]).toEqual([3, expect.stringContaining("database_full")]);
+      // Stopping in order could free enough space for the pause.
+      for (const { pid } of await servers()) process.kill(pid, "SIGKILL");
+    });
     await server.stop();
     freeSome();
     server = await serve();
-    expect(await freezes()).toEqual(FROZEN);
+    await expect.poll(freezes, WAIT).toEqual(FROZEN);
     expect(server.said).toContain(`Warning: ${machine.data}/reserve`);
   });
 
-  test("lets the rollout continue only after an unfreeze", async () => {
+  test("lets the rollout continue only after an unfreeze and a resume", async () => {
     await rm(at("filler"));
     await expect.poll(() => statSync(at("reserve")).size, WAIT).toBe(RESERVE_BYTES);
-    await control("approve linux/1 --wave others");
-    await untilRollout({ state: "waiting_window", counts: { succeeded: 1 } });
-    await control("unfreeze");
+    await untilRollout({ state: "paused", counts: { succeeded: 1 } });
+    for (const command of ["unfreeze", "resume linux/1", "approve linux/1 --wave others"]) await control(command);
     await untilRollout({ state: "succeeded", counts: { succeeded: 3 } });
   });
 });

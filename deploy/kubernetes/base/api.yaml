@@ -56,6 +56,7 @@ spec:
             - { name: server-secrets, mountPath: /run/secrets/myriarch-server, readOnly: true }
             - { name: depot-secrets, mountPath: /run/secrets/myriarch-depots, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            - { name: marks, mountPath: /var/lib/myriarch/api-processes } # tells a restarted container whether a stop was lost
       volumes:
         - name: config
           configMap: { name: myriarch-server }
@@ -66,6 +67,8 @@ spec:
         - name: depot-secrets
           secret: { secretName: myriarch-depots }
         - name: tmp
+          emptyDir: {}
+        - name: marks
           emptyDir: {}
 ---
 apiVersion: v1

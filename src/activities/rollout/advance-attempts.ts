@@ -18,6 +18,9 @@ import { changeRollout, evaluateTallies } from "../../store/rollout/rollout-stat
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { checkDataFlow } from "./check-data-flow.ts";
 import { applyEvent } from "../../store/rollout/write-lifecycle.ts";
+import { blocker } from "../../domain/rollout/blockers.ts";
+import { withdrawUnsentOffers } from "../../store/offer/withdraw-offers.ts";
+import { isAwaitingStop } from "../../store/stops/api-processes.ts";
 
 export type Advanced = {
   /** Whether any attempt was written. */
@@ -76,6 +79,9 @@ function evidenceOf(
 async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
   let applied: Move[] = [];
   await changeRollout(tx, name, now, async (row) => {
+    // A host does not fail because its offer waited for a stop. It becomes pending, so its move no longer applies.
+    const isWithheld = moves.some(isUnsentAtDeadline) && (await isAwaitingStop(tx));
+    if (isWithheld) await withdrawUnsentOffers(tx, row, [blocker("lost_stop", "installation")], now);
     applied = await applyMoves(tx, row.fleet, row.n, moves, now);
     const failing = applied.flatMap((move) => (isNewFailure(move) ? move.from.host : []));
     await recordHosts(tx, row, "failure", failing, now);
@@ -92,11 +98,16 @@ async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now:
       now,
     );
     if (await checkThreshold(tx, row, new Set(failed.map(({ from }) => from.wave)), now)) return true;
+    if (isWithheld) return true;
     if (applied.some(({ to }) => to.close !== undefined || !isInFlight(to.phase))) return "attempts";
     return applied.some(({ from, to }) => to.phase !== from.facts.phase || to.progress === true) && "steps";
   });
   return applied;
 }
+
+const isUnsentAtDeadline = ({ from: { offer }, to }: Move): boolean =>
+  offer?.sent === false &&
+  (to.failureClass === "timeout" || (to.phase === "failed" && offer.handover?.state === "waiting"));
 
 /** A revert is reported when it begins, and again only if it fails. A withdrawn offer is not a failure. */
 function isNewFailure({ from: { facts }, to }: Move): boolean {

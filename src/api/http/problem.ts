@@ -91,12 +91,18 @@ export const problemOf = (error: Failure, request: FastifyRequest, issues?: Prob
   title: titleOf(error.code),
   status: error.status,
   code: error.code,
-  detail: error.message,
+  detail: request.keptStop === undefined ? error.message : describeKept(error, request.keptStop.isAnnounced),
   instance: pathOf(request),
   requestId: request.id,
   ...(issues !== undefined && { issues }),
+  ...(request.keptStop && { keptStop: request.keptStop }),
   ...(error.code === "forbidden" && { missing: (error as Failure<"forbidden">).detail.missing }),
 });
+
+const describeKept = ({ code }: Failure, isAnnounced: boolean): string =>
+  `the database ${code === "database_full" ? "is full" : "is unavailable or cannot write"}, and has not confirmed this stop. This API process repeats it until it is stored or refused, and no update starts meanwhile. ${
+    isAnnounced ? "" : "If other replicas still reach the database, they continue, so send the stop to one of them. "
+  }Check the result when the database works again, because a wrong token or name is refused only then`;
 
 /** Titles for the codes that do not read well as words. */
 const TITLES: Partial<Record<ErrorCode, string>> = {
@@ -108,7 +114,6 @@ const TITLES: Partial<Record<ErrorCode, string>> = {
   sign_in_no_role: "No role assigned",
   sign_in_claim_omitted: "Groups not received",
   sign_in_name_refused: "User name not accepted",
-  stop_not_stored: "Stop not stored yet",
   control_conflict: "Action not possible",
   control_unanswered: "Control timed out",
   command_unanswered: "Command timed out",

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest, InjectOptions } from "fastify";
-import { failure } from "../../domain/errors.ts";
+import type { Problem } from "../../domain/api-schemas/problem.ts";
 import { databaseFault } from "../../store/database-fault.ts";
 import { within } from "../http/timeout.ts";
 import { stopsSomething } from "./is-stop.ts";
@@ -14,6 +14,8 @@ declare module "fastify" {
   interface FastifyRequest {
     /** Set if this request repeats a kept stop. */
     kept: Repetition | undefined;
+    /** Set if this request is a stop that has failed and is kept. */
+    keptStop: Problem["keptStop"];
   }
 }
 type Repetition = { sentMs: number; hasFailed: boolean };
@@ -32,9 +34,22 @@ export function keepFailedStops(
   now: () => Date,
 ): (error: Error, request: FastifyRequest, reply: FastifyReply) => Promise<never> {
   const repetitions: Repetitions = new Map();
+  const unanswered = new WeakMap<FastifyRequest, () => void>();
   app.decorateRequest("kept");
+  app.decorateRequest("keptStop");
   app.addHook("onRequest", async (request) => {
     request.kept = repetitions.get(request.headers[HEADER]);
+    if (request.kept !== undefined) request.kept.hasFailed = false;
+    else if (stopsSomething(request)) unanswered.set(request, stops.receive());
+  });
+  app.addHook("onSend", (request, _reply, _payload, done) => {
+    unanswered.get(request)?.();
+    done();
+  });
+  // The body of an aborted request cannot be read anymore, so no answer would follow.
+  app.addHook("preParsing", (request, _reply, _payload, done) => {
+    if (request.raw.destroyed) unanswered.get(request)?.();
+    done();
   });
   app.addHook("onClose", () => stops.close());
   return async (error, request, { elapsedTime }) => {
@@ -50,7 +65,8 @@ export function keepFailedStops(
       () => true,
       () => false,
     );
-    throw failure("stop_not_stored", { isAnnounced }, error);
+    request.keptStop = { isAnnounced };
+    throw error;
   };
 }
 
@@ -75,7 +91,8 @@ function stopOf(
     url: path,
     principal: principal?.name,
     async repeat() {
-      const repetition = { sentMs, hasFailed: false };
+      // It stays failed if the server is closing, and answers without running the hooks.
+      const repetition = { sentMs, hasFailed: true };
       repetitions.set(id, repetition);
       const { statusCode: status } = await app.inject(again).finally(() => repetitions.delete(id));
       if (repetition.hasFailed) return false;

@@ -11,7 +11,7 @@ import { advise, mayOf, type Signs } from "../../domain/explain/advise-controls.
 import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
 import { describeForecast } from "../../domain/data-flow/gate/forecasts.ts";
 import type { WaveFlow } from "../../domain/data-flow/gate/wave-flow.ts";
-import { isDelayedByCheck, withCheckReason } from "../../domain/restore/notice.ts";
+import { isDelayedBy, withServerWait, type ServerWait } from "../../domain/explain/server-wait.ts";
 import { groupCauses, needsFix, type CauseGroup } from "../../domain/explain/explain-groups.ts";
 import { isBaked, waveOutcome } from "../../domain/explain/wave-outcome.ts";
 import { causeOfNoEvidence } from "../../domain/rollout/holds.ts";
@@ -34,7 +34,7 @@ import { countUntouched } from "../../store/views/untouched-hosts.ts";
 import type { RolloutDetail, RolloutSummary, WaveView } from "../../store/rollout/rollouts.ts";
 import { readMembers } from "../../store/rollout/wave-hosts.ts";
 import { readMeasured, readRolloutFreeze } from "../../store/rollout/window-gate.ts";
-import { isCheckingRestore } from "../../store/restore-check/outage.ts";
+import { readServerWait } from "../../store/views/server-wait.ts";
 import { findStalled, showStall } from "./show-stall.ts";
 import { workflowIdOf } from "../../temporal/messages.ts";
 import { showAnalysis } from "./show-analysis.ts";
@@ -58,25 +58,24 @@ type Context = Pick<ShownFor, "pool" | "temporalLinks" | "now">;
 
 /** One after the other, so that a list with many stalled rollouts takes only one connection. */
 export async function showSummaries(rollouts: readonly RolloutSummary[], at: Context): Promise<Summary[]> {
-  const isChecking = await isCheckingRestore(at.pool);
+  const wait = await readServerWait(at.pool);
   const shown: Summary[] = [];
   const stalled = new Set(await findStalled(at.pool, rollouts));
   for (const it of rollouts)
-    shown.push(stalled.has(it) ? await showSummary(it, at, isChecking) : showStored(it, at.temporalLinks, isChecking));
+    shown.push(stalled.has(it) ? await showSummary(it, at, wait) : showStored(it, at.temporalLinks, wait));
   return shown;
 }
 
-/** `isChecking` is true while the restore check delays all offers. */
 async function showSummary(
   it: RolloutSummary,
   { pool, temporalLinks, now }: Context,
-  isChecking: boolean,
+  wait: ServerWait | undefined,
 ): Promise<Summary> {
-  const stored = showStored(it, temporalLinks, isChecking);
+  const stored = showStored(it, temporalLinks, wait);
   return stored.waitCode === undefined ? { ...stored, ...(await showStall(pool, it, now)) } : stored;
 }
 
-function showStored(it: RolloutSummary, links: TemporalLinks, isChecking: boolean): Summary {
+function showStored(it: RolloutSummary, links: TemporalLinks, wait: ServerWait | undefined): Summary {
   const workflowId = workflowIdOf(it);
   return {
     fleet: it.fleet,
@@ -116,7 +115,7 @@ function showStored(it: RolloutSummary, links: TemporalLinks, isChecking: boolea
     finishedAt: it.finishedAt?.toISOString() ?? null,
     workflowId,
     temporalUrl: temporalUrl(workflowId, links),
-    ...showCheckWait(it, isChecking),
+    ...showServerWait(it, wait),
   };
 }
 
@@ -127,12 +126,13 @@ function showHolds({ holds, regressed }: RolloutSummary): Summary["holds"] {
     : { ...holds, no_evidence: { ...holds.no_evidence, partOf } };
 }
 
-function showCheckWait(
+function showServerWait(
   it: RolloutSummary,
-  isChecking: boolean,
+  wait: ServerWait | undefined,
 ): Partial<Pick<Summary, "reason" | "isReasonPlain" | "waitsFor" | "waitCode">> {
-  if (!isDelayedByCheck(it.state, isChecking) || it.counts.pending + it.counts.offered === 0) return {};
-  return { reason: withCheckReason(it.reason), isReasonPlain: false, waitsFor: "server", waitCode: "restore_check" };
+  if (wait === undefined || !isDelayedBy(wait, it.state)) return {};
+  if (wait === "restore_check" && it.counts.pending + it.counts.offered === 0) return {};
+  return { reason: withServerWait(it.reason, wait), isReasonPlain: false, waitsFor: "server", waitCode: wait };
 }
 
 function waitsFor({ state, next, holds }: RolloutSummary): Summary["waitsFor"] {
@@ -172,7 +172,7 @@ export async function showDetail(
   const buttons = controlButtons(it.control, facts, principal, signIn);
   const groups = groupCauses(ends, mayOf(it.control));
   return {
-    ...(await showSummary(it, { pool, temporalLinks, now }, await isCheckingRestore(pool))),
+    ...(await showSummary(it, { pool, temporalLinks, now }, await readServerWait(pool))),
     policy: it.policy.name,
     healthWaitMs: it.policy.healthWaitMs,
     onThreshold: it.policy.onThreshold,

@@ -16,6 +16,10 @@ export const problem = z.object({
     .object({ role: z.enum(ROLES), scope: z.enum(["global", "fleet"]), fleet: z.string().optional() })
     .optional()
     .describe("For `forbidden`: the role that would permit the request, as a global role or on a fleet."),
+  keptStop: z
+    .object({ isAnnounced: z.boolean().describe("Whether other replicas can already see that a stop is kept.") })
+    .optional()
+    .describe("For a stop that the database has not stored: the API process repeats it, and holds updates meanwhile."),
 });
 export type Problem = z.output<typeof problem>;
 

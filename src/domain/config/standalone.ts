@@ -17,8 +17,6 @@ export const layoutOf = (folder: string) =>
     depot: `${folder}/depot`,
     work: `${folder}/work`,
     reserve: `${folder}/reserve`,
-    /** Exists from when the database's disk is found full until all fleets are frozen. */
-    freezeDue: `${folder}/freeze-due`,
     staging: `${folder}/work/staging`,
     temporal: `${folder}/temporal`,
     /** Exists from the first step of a restore to its last. */

@@ -1,5 +1,4 @@
 /** What operators read about a restore, in holds, the web UI, `explain` and `doctor`. */
-import type { RolloutState } from "../rollout/phases.ts";
 import type { Pause } from "../rollout/holds.ts";
 
 export type RestoreHold = Omit<Pause, "kind">;
@@ -52,16 +51,6 @@ export function restoreNotice({ hold, signs, isChecking }: RestoreFacts): Restor
   if (!isChecking) return undefined;
   return notice("checking", "After an outage, offers wait until hosts and depots are compared with the database.");
 }
-
-/**
- * Whether the check after an outage is what delays this rollout. `isChecking` is true while that check stops all
- * offers.
- */
-export const isDelayedByCheck = (state: RolloutState, isChecking: boolean): boolean =>
-  isChecking && (state === "running" || state === "rolling_back");
-
-export const withCheckReason = (reason: string): string =>
-  `${reason === "" ? "" : `${reason}; `}offers wait until hosts are compared with the database after an outage of the server`;
 
 /** What to do about a rollout that a restore has paused. `lifting`: the commands that end the pause. */
 export const restoreAdvice = (hold: RestoreHold, lifting: string): string =>

@@ -74,6 +74,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   restore: rule("database restored", INTENTS, "resume", "none"),
   // A manual pause may have been deleted with the workflow.
   deleted_workflow: rule("workflow deleted", INTENTS, "resume", "successor"),
+  lost_stop: rule("a stop may be lost", INTENTS, "resume", "successor"),
   threshold: rule("failure threshold exceeded", [...CHANGES, "rollback"], "override", "change"),
   catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "none"),
   approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),

@@ -45,7 +45,7 @@ export const isForLoss = (cause: FlowCause | undefined): boolean => cause === "l
 export type Attribution = { at: string; by: string; reason: string };
 
 /** The kinds that share the released name `operator`. */
-export const PAUSE_KINDS = ["operator", "offline", "short_window", "restore", "deleted_workflow"] as const;
+export const PAUSE_KINDS = ["operator", "offline", "short_window", "restore", "deleted_workflow", "lost_stop"] as const;
 export type PauseKind = (typeof PAUSE_KINDS)[number];
 export type Pause = Attribution & {
   kind: PauseKind;

@@ -17,6 +17,7 @@ const SAMPLE: Intent[] = ["forward", "catch_up", "first_config", "rollback"];
 const OUTCOMES: Record<HoldEntry["kind"], [Intent[], string | undefined]> = {
   operator: [[], "pause"],
   deleted_workflow: [[], "pause"],
+  lost_stop: [[], "pause"],
   restore: [[], undefined],
   offline: [["catch_up", "first_config", "rollback"], undefined],
   short_window: [["first_config", "rollback"], undefined],
@@ -46,7 +47,7 @@ const PARTIAL: Pause[] = [
   { ...ENTRY, kind: "short_window", cause: "window" },
 ];
 
-test.each<PauseKind>(["restore", "deleted_workflow", "operator"])(
+test.each<PauseKind>(["restore", "deleted_workflow", "lost_stop", "operator"])(
   "%s replaces a pause that lets offers through",
   (kind) => {
     const pause = { ...ENTRY, kind };

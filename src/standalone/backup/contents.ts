@@ -9,7 +9,7 @@ import { readText } from "../../files/read.ts";
 
 /** A start rebuilds these, or they belong to one cluster. Whatever the operator has added is kept. */
 const LEFT_OUT = [
-  /^(lock(\..*)?|logs|run|reserve|freeze-due|lost\+found|server\.yaml|depot\.yaml|secrets\/database-url)$/,
+  /^(lock(\..*)?|logs|run|reserve|lost\+found|server\.yaml|depot\.yaml|secrets\/database-url)$/,
   /^postgres(-password|-moved-to)?$/,
   /^(work\/(?!staging$)[^/]+|work\/staging\/partial|depot\/(tmp|quarantine|lost\+found))$/,
 ];

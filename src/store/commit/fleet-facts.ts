@@ -9,11 +9,11 @@ import {
   type HostFacts,
 } from "../../domain/commit/fleet-progress.ts";
 import { carriersWithoutHosts, type Carrier, type StopFacts } from "../../domain/commit/plan-stop.ts";
-import { isDelayedByCheck, withCheckReason } from "../../domain/restore/notice.ts";
+import { isDelayedBy, withServerWait } from "../../domain/explain/server-wait.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import { readConsistently, type Db, type Pool } from "../database.ts";
-import { isCheckingRestore } from "../restore-check/outage.ts";
+import { readServerWait } from "../views/server-wait.ts";
 import { belongsTo } from "../rollout/rollout-name.ts";
 import { stateKey, type ChangedHost, type Compared, type Impact } from "./commit-impact.ts";
 
@@ -137,8 +137,9 @@ async function readRollouts(db: Db, { impact, commit, base, arrival }: Subject):
       where f.name = any($1) and r.replaced_snapshot is distinct from $4 order by r.created_at, r.n`,
     [[...impact.fleets.keys()], commit, arrival, base],
   );
-  const isChecking = await isCheckingRestore(db);
-  for (const row of rows) if (isDelayedByCheck(row.state, isChecking)) row.reason = withCheckReason(row.reason);
+  const wait = await readServerWait(db);
+  for (const row of rows)
+    if (wait !== undefined && isDelayedBy(wait, row.state)) row.reason = withServerWait(row.reason, wait);
   return rows;
 }
 

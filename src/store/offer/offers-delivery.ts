@@ -27,7 +27,7 @@ import { notify, type Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
 import { credentialFleets, withinLimit } from "../auth/fleet-limit.ts";
 import { awaitsRestoreCheck } from "../restore-check/outage.ts";
-import { AWAITS_STOP } from "./stop-lock.ts";
+import { AWAITS_STOP } from "../stops/api-processes.ts";
 
 export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
 export type OpenOffer = {

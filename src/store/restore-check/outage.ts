@@ -26,10 +26,8 @@ export async function isAwaitingRestoreCheck(db: Db, uid: string): Promise<boole
   return (await db.query(`select where ${awaitsRestoreCheck("$1")}`, [uid])).rowCount === 1;
 }
 
-/** Whether the restore check currently blocks all offers. */
-export async function isCheckingRestore(db: Db): Promise<boolean> {
-  return (await db.query(`select from restore_check where ${STOPS_ALL}`)).rowCount === 1;
-}
+/** SQL: the restore check currently blocks all offers. */
+export const IS_CHECKING_RESTORE = `exists (select from restore_check where ${STOPS_ALL})`;
 
 export type RestoreCheck = { id: string; isWaiting: boolean };
 const BEAT = "update restore_check set alive_at = now()";

@@ -19,6 +19,7 @@ import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "
 import { unmarkWorkflow } from "./workflow-marks.ts";
 import { applyEvent } from "./write-lifecycle.ts";
 import { readAbandoned } from "../data-flow/wave-flow.ts";
+import { isAwaitingStop } from "../stops/api-processes.ts";
 
 /**
  * The outcomes that cancel pending targets, with the code to use. After a success or failure, offline targets stay
@@ -51,6 +52,9 @@ export async function endRolloutRow(
   // A retry has reopened a wave since this end was decided.
   if (because === null && code === undefined && !(await readWaves(tx, fleet, n)).every(({ state }) => isOver(state)))
     return;
+  // A success would release the change to catch-up, and the stop would be refused. The activity is retried.
+  if (outcome === "succeeded" && because === null && (await isAwaitingStop(tx)))
+    throw new Error(`rollout ${fleet}/${n} cannot succeed while an API process may have a stop that is not stored`);
   await decideAllHosts(tx, row, now);
   if (code !== undefined) await cancelWaiting(tx, row, code, now);
   await tx.query(

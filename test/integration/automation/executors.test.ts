@@ -27,6 +27,7 @@ import { bundleOf } from "../../support/workflows/bundles.ts";
 import { configureHosts } from "../../support/rows/configure-hosts.ts";
 import { killWorker } from "../../support/processes/kill-worker.ts";
 import { mentioning } from "../../support/mentioning.ts";
+import { forgetAbsent, registerProcess } from "../../../src/store/stops/api-processes.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../support/processes/executor-worker.ts", import.meta.url));
 const HOOK_SECRET = "marked-hook-secret";
@@ -446,6 +447,23 @@ describe("AWX", () => {
     });
     expect(awx.launches()).toBe(0);
     await world.control("resume");
+    await world.state(1, "succeeded");
+    expect(awx.launches()).toBe(1);
+  });
+
+  test("no job is launched while an API process may have a stop", async () => {
+    await addHosts("h0");
+    awx.play = installs;
+    await ensureWorker();
+    await registerProcess(world.pool, { id: 1, machine: "gone", hasStop: false });
+    try {
+      await commit("0.161.0", awxSpec());
+      const lookups = () => awx.calls.filter(({ path }) => path === awx.calls[0]?.path).length;
+      await world.until("the launch was prepared again", () => Promise.resolve(lookups() > 1));
+      expect(awx.launches()).toBe(0);
+    } finally {
+      await forgetAbsent(world.pool, 1);
+    }
     await world.state(1, "succeeded");
     expect(awx.launches()).toBe(1);
   });

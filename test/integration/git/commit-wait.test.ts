@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { runMyrctl } from "../../../src/cli/program.ts";
-import { withCheckReason } from "../../../src/domain/restore/notice.ts";
+import { withServerWait } from "../../../src/domain/explain/server-wait.ts";
 import { eventually } from "../../support/eventually.ts";
 import { mentioning } from "../../support/mentioning.ts";
 import { commitSteps, createWorldWithReleases, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
@@ -47,7 +47,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     await setWait("infinity");
     const commit = await w.apply(LOUD);
     await w.reaches("a/1", "running");
-    const why = withCheckReason("");
+    const why = withServerWait("", "restore_check");
     expect(await wait(commit, "0")).toMatchObject({ result: "18 rolling_out", fleets: [{ message: mentioning(why) }] });
     const show = (...more: string[]) => run("rollouts", "show", w.fleet("a/1"), ...more);
     const waiting = { waitCode: "restore_check", waitsFor: "server", reason: mentioning(why) };

@@ -12,6 +12,7 @@ import type { Pool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { createApiToken } from "../../../src/store/auth/tokens.ts";
 import { createTestDatabase, type TestDatabase } from "../database.ts";
+import type { Presence } from "../../../src/api/stops/presence.ts";
 
 export const TEST_URL = "http://fleet.example.com";
 export const TEST_REPOSITORY = "https://git.example.com/ops/fleet";
@@ -36,6 +37,7 @@ export type TestApi = {
 };
 
 type Options = {
+  presence?: Presence;
   /** Abort this signal to simulate the start of a shutdown. */
   ending?: AbortSignal;
   guarded?: (pool: Pool) => FastifyPluginAsync[];
@@ -83,7 +85,7 @@ export async function createTestApi(options: Options = {}): Promise<TestApi> {
     return answer(fleet, n, control, input, principal, key, signIn);
   };
   const logger = createLogger({ name: "test", level: "debug" }, { write: (line: string) => void log.push(line) });
-  const keptStops = createKeptStops(pool, logger, 50);
+  const keptStops = createKeptStops(logger, options.presence, 50);
   const app = await buildApi({
     settings: {
       mode: options.mode ?? "development",

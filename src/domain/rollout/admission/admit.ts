@@ -73,7 +73,7 @@ export type SendingFacts = Common & {
   /** The offer completes or reverts an update that has begun. No blocker stops such an offer. */
   isUnderWay: boolean;
   awaitsRestoreCheck: boolean;
-  /** An API process has a stop that the database could not store. Only that process knows what it stops. */
+  /** An API process may have a stop that the database could not store. Only that process knows what it stops. */
   awaitsStop: boolean;
   isExcludedByToken: boolean;
 };
@@ -124,7 +124,8 @@ export const WAITS = {
     applies: (it) => it.stage === "sending" && it.awaitsRestoreCheck,
   },
   stop_not_stored: {
-    message: "the database could not store a user's stop, so no update starts until it can",
+    message:
+      "no update starts, because an API process has a stop that is not stored yet, or is disconnected and may have one",
     applies: (it) => it.stage === "sending" && it.awaitsStop && !it.isUnderWay,
   },
   blocked: {
