@@ -29,7 +29,12 @@ const CLOSE_MS = 5_000;
 const ignore = (): void => undefined;
 
 /** Await it before the process accepts requests. It keeps one connection of the pool. */
-export async function openPresence(pool: Pool, folder: string, log: Pick<Logger, "warn">): Promise<Presence> {
+export async function openPresence(
+  pool: Pool,
+  folder: string,
+  log: Pick<Logger, "warn">,
+  everyMs = SYNC_MS,
+): Promise<Presence> {
   const id = randomInt(1, 2 ** 31);
   let state: StopState = "clear";
   const onDisk = (write: () => void): void => {
@@ -49,7 +54,7 @@ export async function openPresence(pool: Pool, folder: string, log: Pick<Logger,
   });
   const { sync, end } = createSession(pool, id, () => state);
   await sync();
-  const timer = setInterval(() => void sync().catch(ignore), SYNC_MS).unref();
+  const timer = setInterval(() => void sync().catch(ignore), everyMs).unref();
   return {
     set(next) {
       if (next === state) return;
@@ -85,7 +90,8 @@ function createSession(
     const own = (session ??= (await pool.connect()).on("error", ignore));
     if (hasEnded) throw new Error("the process is stopping");
     const before = locked;
-    if (before === state) await own.query("");
+    // A failed registration may be ignored, so it does not test the connection.
+    if (before === state) await own.query("select");
     else await lockAs(own, id, state, before);
     locked = state;
     const registering = registerProcess(own, { id, machine: hostname(), hasStop: state === "stop" });

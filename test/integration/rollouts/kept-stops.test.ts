@@ -37,7 +37,7 @@ beforeAll(async () => {
     create trigger refuse before insert on audit when (current_setting('test.is_full', true) = 'on') execute function refuse()`);
   pool = openPool(Object.assign(new URL(world.database.url), { username: ROLE, password: "test" }).href, () => {});
   const controls = createRolloutControls({ pool, client: world.client, now });
-  const presence = await openPresence(pool, FOLDER, { warn: () => {} });
+  const presence = await openPresence(pool, FOLDER, { warn: () => {} }, 50);
   api = await createTestApi({ world: { database: { ...world.database, pool }, controls }, now, presence });
   // Its reads would open connections while a fault is set up.
   await api.hub.close();
@@ -167,8 +167,8 @@ test("a host whose offer waits for a stop does not time out", async () => {
 
 test("a rollout whose last host finishes does not succeed before a kept abort", async () => {
   host.script = "lies";
-  await world.hosts.kick(host.name);
-  await world.until("the host is checked", async () => (await world.targets(1))[0]?.phase === "health_wait");
+  await notify(world.pool, CHANNELS.offers, host.updater);
+  await world.until("the host is checked", async () => (await world.rollout(1)).counts.health_wait === 1);
   await cause("full");
   await post(`/rollouts/${world.fleet}/1/abort`);
   await world.pool.query("update agents set version = '0.161.0' where uid = $1", [host.uid]);

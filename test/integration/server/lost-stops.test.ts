@@ -2,7 +2,7 @@
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 import type { Child } from "../../../src/embedded/child.ts";
 import { openDataFolder } from "../../../src/embedded/data-folder.ts";
@@ -57,7 +57,7 @@ async function pauseInOutage(wave: string, meanwhile: () => unknown): Promise<vo
   await poll(rollout).toMatchObject({ waitCode: "stop_not_stored", counts: { offered: 1 } });
 }
 
-beforeAll(async () => {
+async function prepare(): Promise<void> {
   const dataDir = await mkdtemp(join(tmpdir(), `myriarch-test-${process.pid}-`));
   await chmod(dataDir, 0o711);
   const folder = await openDataFolder(dataDir, quiet);
@@ -85,12 +85,13 @@ beforeAll(async () => {
   await push("0.160.0", { waves: [] });
   await poll(() => column("select phase from attempts")).toEqual(["succeeded", "succeeded"]);
   await push("0.161.0", { waves });
-});
+}
 afterAll(async () => {
   for (const close of closers.toReversed()) await close();
 });
 
 test("a replica that reaches the restarted database first waits for the one with the stop", async () => {
+  await prepare();
   await pauseInOutage("a", () => second.signal("SIGSTOP"));
   second.signal("SIGCONT");
   await poll(rollout).toMatchObject({
