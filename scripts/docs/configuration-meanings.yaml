@@ -92,6 +92,7 @@ myriarchd:
   depots.nodes: "Depots that the server registers when it starts: `{nodeId, controlUrl, readUrl, zone}`; see [depots](../operate/depots.md#register-a-depot)"
   database.url: "A `postgres://…` URL. One of `url`, `urlFile` and `DATABASE_URL` is required. A password here causes a warning"
   database.urlFile: "File with the database URL"
+  database.keepAuditFor: "Delete [audit entries](../operate/server.md#retention) after this time, which must be at least `30d`. Unset: keep them all"
   database.keepHistoryFor: "Delete [finished rollouts and other history](../operate/server.md#retention) after this time, which must be at least `artifacts.keepFor`. Unset: keep everything"
   temporal.address: "Address of the Temporal frontend, as host:port"
   temporal.namespace: "Temporal namespace, which must exist. The worker sets search attributes and retention if its account is allowed to"

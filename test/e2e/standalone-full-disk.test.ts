@@ -96,7 +96,7 @@ myriarch-sim --server ${url.replace("https", "wss")} --token-file token --ca-fil
       const { code, err } = await run("pause linux/1 --reason test");
       expect([code, err]).toEqual([3, expect.stringContaining("database_full")]);
       // Stopping in order could free enough space for the pause.
-      for (const { pid } of await servers()) process.kill(pid, "SIGKILL");
+      for (const { pid } of servers()) process.kill(pid, "SIGKILL");
     });
     await server.stop();
     freeSome();

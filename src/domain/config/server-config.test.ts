@@ -132,6 +132,7 @@ describe("the server's configuration", () => {
     ["agents.offlineAfter", "20s", /longer than agents\.heartbeatInterval/],
     ["depots.controlTokenEnv", "X", /set only one of/],
     ["depots", {}, /requires controlTokenFile or controlTokenEnv/],
+    ["database.keepAuditFor", "29d", /keepAuditFor: must be at least 30d/],
     ["database.keepHistoryFor", "0s", /keepHistoryFor: must be at least 1d/],
     ["database.keepHistoryFor", "29d", /at least artifacts\.keepFor/],
     ["database", {}, /requires url, urlFile, or DATABASE_URL/],

@@ -100,8 +100,8 @@ export type ServerSettings = {
   /** Without `oidc`, users sign in with API tokens. */
   auth: { apiTokens: boolean; loginLinks?: true; oidc?: OidcSettings };
   depots: { controlToken: Secret; readToken: Secret; bytesPerSecond?: number; nodes: DeclaredDepot[] };
-  /** Without `keepHistoryForMs`, history is kept forever. */
-  database: { url: Secret; keepHistoryForMs?: number };
+  /** Without their limits, history and the audit log are kept forever. */
+  database: { url: Secret; keepHistoryForMs?: number; keepAuditForMs?: number };
   temporal: {
     address: string;
     namespace: string;
@@ -225,6 +225,8 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
       ["database", "keepHistoryFor"],
       "must be at least 1d and at least artifacts.keepFor; omit it to keep everything",
     );
+  if ((it.database.keepAuditFor ?? Infinity) < 30 * 86_400_000)
+    report(["database", "keepAuditFor"], "must be at least 30d; omit it to keep everything");
   return issues;
 }
 
@@ -413,6 +415,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
     database: {
       url: fromEnvironment ? { kind: "env", name: fromEnvironment.name } : must(secretOf(database, "url")),
       ...some("keepHistoryForMs", database.keepHistoryFor),
+      ...some("keepAuditForMs", database.keepAuditFor),
     },
     temporal: temporalSettings(temporal),
     telemetry: it.telemetry,

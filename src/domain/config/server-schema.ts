@@ -127,9 +127,12 @@ export const serverSchema = z.strictObject({
     bandwidth: rate.optional(),
     nodes: declaredDepots,
   }),
-  database: section({ url: text.optional(), urlFile: text.optional(), keepHistoryFor: durationMs.optional() }).prefault(
-    {},
-  ),
+  database: section({
+    url: text.optional(),
+    urlFile: text.optional(),
+    keepHistoryFor: durationMs.optional(),
+    keepAuditFor: durationMs.optional(),
+  }).prefault({}),
   temporal: section({
     address: text.default("127.0.0.1:7233"),
     namespace: text.default("default"),

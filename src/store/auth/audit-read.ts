@@ -1,7 +1,7 @@
 /** Reads the audit log and verifies its hash chain. */
 import { createHash } from "node:crypto";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
-import { canonicalRow, type ActingToken, type AuditEntry } from "./audit.ts";
+import { canonicalRow, PRUNED, type ActingToken, type AuditEntry } from "./audit.ts";
 import { fleetsIn, withinLimit } from "./fleet-limit.ts";
 import { readConsistently, type Db, type Pool } from "../database.ts";
 
@@ -103,10 +103,10 @@ const GENESIS = Buffer.alloc(32);
  */
 export async function verifyAudit(pool: Pool, expectHead?: string): Promise<ChainVerdict> {
   return readConsistently(pool, async (tx) => {
-    let prev: Buffer = GENESIS;
+    let prev = await readChainStart(tx);
     let head: ChainHead | null = null;
     let rows = 0;
-    let found = expectHead === undefined;
+    let found = expectHead === undefined || (!prev.equals(GENESIS) && expectHead === prev.toString("hex"));
     for (;;) {
       const page = await chainPage(tx, head?.seq ?? 0n);
       for (const row of page) {
@@ -125,6 +125,15 @@ export async function verifyAudit(pool: Pool, expectHead?: string): Promise<Chai
     }
     return found ? { ok: true, rows, head } : { ok: false, rows, seq: null, because: "head_not_found" };
   });
+}
+
+/** The hash before the first row. The entry that names it is verified like any other. */
+async function readChainStart(db: Db): Promise<Buffer> {
+  const { rows } = await db.query<{ hash: string | null }>(
+    "select detail->>'lastHash' as hash from audit where object = $1 and action = $2 order by seq desc limit 1",
+    [PRUNED.object, PRUNED.action],
+  );
+  return rows[0] === undefined ? GENESIS : Buffer.from(rows[0].hash ?? "", "hex");
 }
 
 /** The newest row's number and hash, for log and metrics. */

@@ -40,6 +40,9 @@ function stored({ token, ...entry }: AuditEntry): AuditEntry {
   return { ...entry, detail: { ...entry.detail, ...(apiToken && { apiToken }) } };
 }
 
+/** The entry with which retention records a deletion. */
+export const PRUNED = { action: "audit.prune", object: "audit" } as const;
+
 const LOCK = 7_319_043;
 const GENESIS = Buffer.alloc(32);
 

@@ -9,7 +9,7 @@ import {
 } from "../../domain/agents/host-credential.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
-import { appendAudit } from "./audit.ts";
+import { appendAudit, PRUNED } from "./audit.ts";
 import { insertHostCredential, lockHost } from "./host-credentials.ts";
 import { hashSecret } from "./tokens.ts";
 
@@ -51,6 +51,7 @@ async function recover(tx: Db, { secret, grant }: DecryptedSecret, proof: Proof,
   await appendAudit(tx, { principal: "system", action: "hosts.recover", object, outcome, detail }, now);
 }
 
+/** If retention may have deleted the entry of a host's removal, the host counts as removed. */
 async function readFacts(tx: Db, { host, tokenId, claims }: HostGrant) {
   const { rows } = await tx.query<RecoveryFacts & { token: string; isTokenRevoked: boolean }>(
     `select t.name as token, t.revoked_at is not null as "isTokenRevoked",
@@ -58,11 +59,12 @@ async function readFacts(tx: Db, { host, tokenId, claims }: HostGrant) {
         exists (select from host_credentials where host = $1 and revoked_at is null) as "hasValidSecret",
         case when t.closed_at is not null and cardinality($3::uuid[]) > 0
             and not exists (select from agents where uid = any($3::uuid[]))
-          then (select max(at) from audit
-            where action = 'agents.delete' and outcome = 'accepted' and object = any($3::uuid[]::text[]))
+          then greatest((select max(at) from audit
+            where action = 'agents.delete' and outcome = 'accepted' and object = any($3::uuid[]::text[])),
+            (select max((detail->>'before')::timestamptz) from audit where object = $4 and action = $5))
         end as "removedAt"
        from enrollment_tokens t where t.id = $2`,
-    [host, tokenId, claims],
+    [host, tokenId, claims, PRUNED.object, PRUNED.action],
   );
   return rows[0];
 }

@@ -4,7 +4,7 @@ import { hashSecret } from "./tokens.ts";
 
 export const SIGN_IN_MS = 10 * 60_000;
 /** A name unused for this long can go to another subject, because people leave and addresses are reassigned. */
-const NAME_KEPT_MS = 90 * 86_400_000;
+export const NAME_KEPT_MS = 90 * 86_400_000;
 
 /** Records a pending sign-in. `secret` is the value of the browser's cookie. */
 export async function beginSignIn(db: Db, it: { secret: string; returnTo: string; now: Date }): Promise<void> {

@@ -1,14 +1,18 @@
-/** History retention (docs/operate/server.md#postgresql). It never touches the audit log. */
+/** History retention (docs/operate/server.md#postgresql). */
 import { pruneCommits } from "../commit/git-history.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { tryLockConfigs } from "../fleet/desired-state.ts";
 import { pruneCatchUpAttempts, pruneCatchUpTargets, pruneLooseOffers } from "./prune-catch-ups.ts";
 import { pruneRecords } from "./prune-records.ts";
 import { pruneRollouts } from "./prune-rollouts.ts";
+import { pruneAudit } from "./prune-audit.ts";
+import { pruneTokens } from "./prune-tokens.ts";
 
 export type HistorySettings = {
   /** If undefined, history is kept forever. */
   keepHistoryForMs?: number | undefined;
+  /** If undefined, the audit log is kept forever. */
+  keepAuditForMs?: number | undefined;
   /** Limits for one call: the number of rollouts, and the number of rows of each other kind. */
   batch?: { rollouts: number; rows: number };
 };
@@ -21,11 +25,13 @@ type Kind =
   | "snapshots"
   | "commits"
   | "configs"
+  | "audit"
   | "flowHosts";
 /** `more`: a batch was full, so another call may find more. */
 export type Pruned = { deleted: Partial<Record<Kind, number>>; more: boolean };
 
 const BATCH = { rollouts: 20, rows: 2_000 };
+const DAY_MS = 86_400_000;
 
 /** Deletes one batch of history that is older than the setting and no longer needed. Several workers may run it at once. */
 export async function pruneHistory(
@@ -34,12 +40,19 @@ export async function pruneHistory(
   now: Date,
   signal?: AbortSignal,
 ): Promise<Pruned> {
-  const { keepHistoryForMs, batch = BATCH } = settings;
-  if (keepHistoryForMs === undefined) return { deleted: {}, more: false };
+  const { keepHistoryForMs, keepAuditForMs, batch = BATCH } = settings;
+  // Whole days, because each deletion adds an entry.
+  const todayMs = now.getTime() - (now.getTime() % DAY_MS);
+  const audited =
+    keepAuditForMs === undefined
+      ? {}
+      : { audit: await pruneAudit(pool, new Date(todayMs - keepAuditForMs), batch.rows, now) };
+  if (keepHistoryForMs === undefined) return { deleted: audited, more: audited.audit === batch.rows };
   const before = new Date(now.getTime() - keepHistoryForMs);
   const rollouts = await pruneRollouts(pool, before, batch.rollouts, signal);
   // The order matters: each step removes references to rows that later steps delete.
   const rows = {
+    ...audited,
     catchUpAttempts: await pruneCatchUpAttempts(pool, before, batch.rows),
     catchUpTargets: await pruneCatchUpTargets(pool, before, batch.rows),
     offers: await pruneLooseOffers(pool, before, batch.rows),
@@ -49,7 +62,8 @@ export async function pruneHistory(
     configs: await pruneConfigs(pool, before, batch.rows),
     flowHosts: await pruneFlowHosts(pool, before, batch.rows),
   };
-  await pruneRecords(pool, before);
+  await pruneTokens(pool, before);
+  await pruneRecords(pool, before, now);
   const more = rollouts >= batch.rollouts || Object.values(rows).some((count) => count >= batch.rows);
   return { deleted: { rollouts, ...rows }, more };
 }

@@ -51,7 +51,7 @@ export const requestIdOf = ({ fleet, n, control, principal, key }: ControlCall):
 
 /**
  * The key of a request's response in the `idempotency` table. These rows stay as long as their rollout, because a
- * workflow reset can replay the request at any time.
+ * workflow reset can replay the request at any time. Those of a catch-up follow `database.keepHistoryFor`.
  */
 export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string): string =>
   `control:${fleet}/${n}/${control}/${requestId}`;

@@ -69,7 +69,8 @@ async function list(context: Context, { limit, byToken: token, ...filter }: List
 const BECAUSE = {
   changed: "the entry was changed after it was written",
   missing_before: "an earlier entry was removed",
-  head_not_found: "the given head is not in the chain: the log was truncated",
+  head_not_found:
+    "the given head is not in the chain: the log was truncated, or the head is older than database.keepAuditFor",
 } as const;
 
 async function verify(context: Context, head: string | undefined): Promise<void> {
