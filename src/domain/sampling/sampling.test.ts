@@ -85,6 +85,7 @@ describe("the host for a sample", () => {
       const facts = { isConnected: true, isBusy: host === busy, backlog: null };
       return {
         stage: "sampling",
+        updatedBy: [],
         intent: "sample",
         blockers: kinds.map((it) => blocker(it, "fleet")),
         nowMs: 0,

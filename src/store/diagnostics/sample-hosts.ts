@@ -12,6 +12,7 @@ import { readWindowGate } from "../rollout/window-gate.ts";
 import { msOf } from "../epoch-ms.ts";
 import { decodeReport } from "../../domain/data-flow/wire.ts";
 import { readHostBlockers } from "../agent/host-blockers.ts";
+import type { RolloutState } from "../../domain/rollout/phases.ts";
 
 const MAX_CANDIDATES = 200;
 
@@ -37,22 +38,28 @@ export async function readCandidates(db: Db, fleet: string, only: string | null,
   });
 }
 
-type Row = { isConnected: boolean; isBusy: boolean; stall: { atMs: number; sinceMs: number; report: string } | null };
+type Row = {
+  isConnected: boolean;
+  isBusy: boolean;
+  updatedBy: RolloutState[];
+  stall: { atMs: number; sinceMs: number; report: string } | null;
+};
 
 export async function readSamplingFacts(db: Db, fleet: string, host: string, now: Date): Promise<SamplingFacts> {
   const { rows } = await db.query<Row>(
     `select c.connected as "isConnected",
         (select true from offers where host = c.uid and closed_at is null) is true
-          or exists (select from attempts a join rollouts r using (fleet, n) where a.host = c.uid and a.offered_at is not null
-            and (a.finished_at is null or a.n > 0 and r.finished_at is null))
+          or exists (select from attempts where host = c.uid and offered_at is not null and finished_at is null)
           or exists (select from flow_checks where fleet = $1 and n = 0 and host = c.uid and due_at is not null
             and state not in ('passed', 'no_evidence')) as "isBusy",
+        array(select r.state from attempts a join targets using (fleet, n, host, attempt) join rollouts r using (fleet, n)
+          where a.host = c.uid and a.offered_at is not null and a.phase = 'succeeded' and a.n > 0 and r.finished_at is null) as "updatedBy",
         (select jsonb_build_object('atMs', ${msOf("at")}, 'sinceMs', ${msOf("stalled_since")}, 'report', report)
            from flow_hosts where host = c.uid and delivery = 'stalled') as stall
        from agents c where c.uid = $2`,
     [fleet, host],
   );
-  const { stall = null, isConnected = false, isBusy = false } = rows[0] ?? {};
+  const { stall = null, isConnected = false, isBusy = false, updatedBy = [] } = rows[0] ?? {};
   const report = stall && decodeReport(stall.report);
   // No change is waiting, so the wait for a queue has no limit.
   const backlog = stall && report ? backlogOf({ ...report, atMs: stall.atMs }, stall.sinceMs, Infinity) : null;
@@ -65,5 +72,6 @@ export async function readSamplingFacts(db: Db, fleet: string, host: string, now
     blockers,
     nowMs: now.getTime(),
     host: { isConnected, isBusy, backlog },
+    updatedBy,
   };
 }

@@ -163,3 +163,7 @@ export async function restartAbsences(db: Db, now: Date): Promise<void> {
     [now],
   );
 }
+
+/** Call it before a sample, so that its two reloads do not add up with earlier ones to a crash loop. */
+export const forgetSpells = (db: Db, fleet: string, host: string): Promise<unknown> =>
+  db.query("update host_watches set spells_ms = '{}' where fleet = $1 and host = $2", [fleet, host]);

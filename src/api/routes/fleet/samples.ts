@@ -12,6 +12,7 @@ import { readCandidates, readSamplingFacts } from "../../../store/diagnostics/sa
 import { principalOf } from "../../auth/auth.ts";
 import { askUpdater, type AskDeps } from "../agent/ask-updater.ts";
 import { mustExist } from "./data-flow.ts";
+import { forgetSpells } from "../../../store/rollout/host-watches.ts";
 
 export const sampleRoutes =
   (deps: AskDeps): FastifyPluginAsyncZod =>
@@ -69,6 +70,7 @@ async function startSample(
     throw failure(code, { action: "take a sample on", ...detail });
   }
   const { host } = choice.candidate;
+  await forgetSpells(pool, fleet, host);
   const question = { uid: host, request: { kind: "sample", ...asked } as const, principal, reason };
   const { id, hostName, costs = [], retryAfterSeconds = null } = await askUpdater<"sample">(deps, question);
   const [{ seconds }, { unsampled }] = [asked, choice];

@@ -80,6 +80,7 @@ const CAUSES: Record<WaitCode, Partial<AdmissionFacts>> = {
   backoff: { host: { ...host, notBeforeMs: NOW + 1 } },
   archive_lost: { host: { ...host, isArchiveLost: true } },
   busy: { host: { ...host, isBusy: true } },
+  observed: { stage: "sampling", updatedBy: ["baking"] },
   first_install: { host: { ...host, isInstalling: true } },
   first_config: { host: { ...host, dueFirst: "first_config" } },
   first_trial: { queue: { ...queue, hasFirstTrial: true } },

@@ -7,7 +7,7 @@ import type { GateVerdict } from "../verdict.ts";
 import { baselineDueMs, type BaselineFacts } from "../../data-flow/gate/await-baseline.ts";
 import { NEW_HOST_INTENTS, type Slots } from "../offer-queues.ts";
 import type { PlannedOffer, Refusal } from "./plan-offer.ts";
-import { isInFlight, type Phase } from "../phases.ts";
+import { isInFlight, type Phase, type RolloutState } from "../phases.ts";
 import { queueDueMs, type Backlog } from "../../data-flow/gate/await-queue.ts";
 import { needsFreshReport, undrainedOf, type Stranding } from "../../data-flow/gate/stranded-queues.ts";
 
@@ -77,10 +77,12 @@ export type SendingFacts = Common & {
   awaitsStop: boolean;
   isExcludedByToken: boolean;
 };
-/** A sample takes no slot. Its host is also busy while a rollout that has updated it is still open. */
+/** A sample takes no slot. */
 export type SamplingFacts = Common & {
   stage: "sampling";
   host: Pick<HostReadiness, "isConnected" | "isBusy" | "backlog">;
+  /** The states of the open rollouts whose change the host has. */
+  updatedBy: readonly RolloutState[];
 };
 /** Each stage requires every fact that its rules read, so a forgotten fact does not compile. */
 export type AdmissionFacts = TurnFacts | OpeningFacts | SendingFacts | SamplingFacts;
@@ -139,6 +141,12 @@ export const WAITS = {
     applies: queued(({ host }) => host.isArchiveLost),
   },
   busy: { message: "the host is busy with another update", applies: (it) => it.stage !== "sending" && it.host.isBusy },
+  // The user who decides on a hold needs the sample.
+  observed: {
+    message:
+      "a running rollout has updated the host and still checks it; use another host, or wait until the rollout is held or ends",
+    applies: (it) => it.stage === "sampling" && it.updatedBy.some((state) => state !== "paused"),
+  },
   first_install: {
     message: "the host's first install is still in its health check",
     applies: queued(({ host }) => host.isInstalling),
