@@ -31,6 +31,15 @@ test:
     reports:
       junit: pipeline-tests.xml
 
+# Fails if a service or its name is lost, unless the policy declares that. With a server, the plan job does this.
+forecast:
+  rules:
+    - if: $MYRIARCH_SERVER && $CI_MERGE_REQUEST_SOURCE_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
+      when: never
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+  script:
+    - myrctl forecast . --fail-on-loss --against "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
+
 changes:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
@@ -56,4 +65,4 @@ plan:
     # Plan the result of the merge: a branch that is behind would seem to undo newer commits.
     - git fetch origin "$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
     - git -c user.name=CI -c user.email=ci@example.com merge --no-edit FETCH_HEAD
-    - printenv MYRIARCH_TOKEN | myrctl plan --folder . --comment --token-file /dev/stdin
+    - printenv MYRIARCH_TOKEN | myrctl plan --folder . --comment --fail-on-loss --token-file /dev/stdin

@@ -283,6 +283,7 @@ describe.skipIf(skipPeers() !== undefined)("a forecast on real hosts", () => {
       expect(rollout, rollout.reason).toMatchObject({ state: "waiting_approval", failures: 0 });
       // A follow-up brings the waiting loss to the other hosts, so it must be accepted again.
       const { work } = stage.repository;
+      expect((await cli("forecast", work, "--collector", collector)).err).toContain("--fleet demo --against");
       await writeBlueprint(work, ["filter/all", "filter/debug"]);
       const followUp = await cli(
         "forecast",

@@ -22,9 +22,9 @@ const forecast = (...flags: string[]) =>
   myrctl(["forecast", site.repository.work, "--collector", collector, ...flags], site.env);
 const codes = (lines: FleetForecast["effects"] = []) => lines.map(({ code }) => code);
 
-async function planned(edits: readonly Edit[]): Promise<FleetForecast | undefined> {
+async function planned(edits: readonly Edit[], ...flags: string[]): Promise<FleetForecast | undefined> {
   await change(edits);
-  const { out, err, code } = await plan("--json");
+  const { out, err, code } = await plan("--json", ...flags);
   expect({ err, code }).toEqual({ err: "", code: 0 });
   const [found] = (JSON.parse(out) as { forecast: FleetForecast[] }).forecast;
   expect(JSON.stringify(found ?? {})).not.toContain("planted");
@@ -170,7 +170,7 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     ["a memory limiter", adding("logs", "memory_limiter", "{check_interval: 1s, limit_mib: 400}")],
     ["another scrape interval", [["collection_interval: 30s", "collection_interval: 15s"]]],
   ])("runs the sample for %s, and finds no effect", async (_, edits) => {
-    const found = await planned(edits);
+    const found = await planned(edits, "--fail-on-loss");
     expect(found?.effects).toEqual([]);
     expect(codes(found?.notes)).toContain("sample");
   });
@@ -389,6 +389,47 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     ]);
   });
 
+  test("a stripped name is a loss, which --write declares only by name", async () => {
+    await site.repository.write({ "samples/data/demo.jsonl": logSample(200) });
+    await change(transforming('delete_key(resource.attributes, "service.name")'));
+    expect([await plan(), await plan("--fail-on-loss")]).toMatchObject([{ code: 0 }, { code: 1 }]);
+    const accepting = ["--write", "--accept-loss", "cart"];
+    expect(await forecast(...accepting)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("--accept-loss checkout"),
+    });
+    expect(await forecast(...accepting, "--accept-loss", "checkout")).toMatchObject({ code: 0 });
+    expect(await plan("--fail-on-loss")).toMatchObject({ code: 0 });
+  });
+
+  const isCart = 'resource.attributes["service.name"] == "cart"';
+  test.each<[string, Edit[], number, string]>([
+    ["a loss without a figure", DROP_DEBUG, 40, "checkout"],
+    ["a rename", transforming(`set(resource.attributes["service.name"], "basket") where ${isCart}`), 40, "cart"],
+    ["a filter without a sample", adding("logs", "filter/one", `{logs: {log_record: ['${isCart}']}}`), 0, "cart"],
+    ["stripped names without a sample", DELETE_NAME, 0, "(unsampled services)"],
+  ])("--fail-on-loss fails for %s, until an entry names the service", async (_, edits, records, service) => {
+    if (records > 0) await site.repository.write({ "samples/data/demo.jsonl": logSample(records) });
+    await change(edits);
+    const declaring = async (entry: string) => {
+      await site.repository.write({
+        "policy.yaml": SHOP["policy.yaml"].replace("{} #", `{expected: [{${entry}, drop: "100%"}]} #`),
+      });
+      return forecast("--fail-on-loss");
+    };
+    expect(await declaring("exporter: otlp_http/main")).toMatchObject({
+      code: 1,
+      out: expect.stringContaining(service),
+    });
+    expect(await declaring(`service: "${service}"`)).toMatchObject({ code: 0 });
+  });
+
+  test("--fail-on-loss does not pass a change that it could not check", async () => {
+    await change(DROP_DEBUG);
+    expect(await plan("--fail-on-loss", "--against", "nowhere")).toMatchObject({ code: 2 });
+    expect(await plan("--fail-on-loss", "--no-forecast")).toMatchObject({ code: 2, out: "" });
+  });
+
   test("refuses an oversized sample by its size", async () => {
     const file = join(site.repository.folder, "large.jsonl");
     await writeFile(file, "");
@@ -400,13 +441,16 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
   test.each([
     ["runGitHubJob", startGitHubPull],
     ["runGitLabJob", startGitLabPull],
-  ] as const)("the starter's comment leads with the effect (%s)", async (job, startPull) => {
-    const pull = await startPull(site.repository.folder);
-    onTestFinished(() => pull.host.close());
-    await change([...DELETE_NAME, ["planted-shop", "other"]]);
-    await site.repository.git("commit", "-qam", "Trim");
-    await site[job](pull, { flags: `--collector ${collector}` });
-    const [effects] = pull.comments[0]?.body.split("No gate is weakened") ?? [];
-    expect(effects).toMatch(/`service\.name` disappears.*`x-scope-orgid` changes/s);
-  });
+  ] as const)(
+    "the starter's job fails for a lost name, and its comment leads with the effect (%s)",
+    async (job, startPull) => {
+      const pull = await startPull(site.repository.folder);
+      onTestFinished(() => pull.host.close());
+      await change([...DELETE_NAME, ["planted-shop", "other"]]);
+      await site.repository.git("commit", "-qam", "Trim");
+      await expect(site[job](pull, { flags: `--collector ${collector}` })).rejects.toMatchObject({ code: 1 });
+      const [effects] = pull.comments[0]?.body.split("No gate is weakened") ?? [];
+      expect(effects).toMatch(/`service\.name` disappears.*`x-scope-orgid` changes/s);
+    },
+  );
 });

@@ -50,6 +50,28 @@ describe.skipIf(skipPeers() !== undefined)("with a signed mirror", { timeout: BU
     expect(await runShell(all, folder, { COLLECTOR: await buildPipelineCollector("0.161.0") })).toBe("0\n0\n1\n1\n");
   });
 
+  test("the starter's forecast jobs pass a harmless change, and fail if it removes service.name", async () => {
+    await myrctl(["init", folder]);
+    const read = async (path: string): Promise<unknown> => parse(await readFile(join(folder, path), "utf8"));
+    const github = mapsAt(await read(".github/workflows/test.yml"), "jobs", "forecast", "steps").at(-1)?.["run"];
+    const scripts = [github, mapAt(await read(".gitlab-ci.yml"), "forecast")["script"]].flat() as string[];
+    const jobs = scripts.map((script) => `${script} --collector "$COLLECTOR" >&2 && echo 0 || echo $?`);
+    const all = [
+      "git init -q . && git add -A && git -c user.name=CI -c user.email=ci@example.com commit -q --allow-empty -m Base",
+      "git update-ref refs/remotes/origin/main HEAD",
+      "sed -i 's/key: fleet,/key: group,/' blueprints/base.yaml",
+      ...jobs,
+      "sed -i 's/{key: group,.*/{key: service.name, action: delete}/' blueprints/base.yaml",
+      ...jobs,
+    ].join("\n");
+    const env = {
+      COLLECTOR: await buildPipelineCollector("0.161.0"),
+      GITHUB_BASE_REF: "main",
+      CI_MERGE_REQUEST_DIFF_BASE_SHA: "HEAD",
+    };
+    expect(await runShell(all, folder, env)).toBe("0\n0\n1\n1\n");
+  });
+
   test("validate checks two fleets with the same configuration, each with its own collector", async () => {
     const [mirror, repository] = [await serveMirror(folder), join(folder, "repository")];
     for (const [version, generation] of [

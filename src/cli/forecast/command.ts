@@ -32,7 +32,7 @@ export function addForecast(program: Command, context: Context): void {
     .option("--write", "Declare the figures in the fleet's policy, for the canary to check")
     .option(
       "--accept-loss <service>",
-      "With --write: accept that this service loses all its data (repeatable)",
+      "With --write: accept that this service loses its data or its name (repeatable)",
       collect,
     )
     .option(
@@ -46,6 +46,8 @@ export function addForecast(program: Command, context: Context): void {
       if (options.margin !== undefined && options.write !== true) throw new UsageError("--margin requires --write");
       if (options.acceptLoss !== undefined && options.write !== true)
         throw new UsageError("--accept-loss requires --write");
+      if (options.failOnLoss === true && options.write === true)
+        throw new UsageError("pass --fail-on-loss or --write, not both");
       const { forecastFolder } = await import("./forecast-folder.ts");
       await withValidator(context, (running) => forecastFolder(folder ?? ".", options, context, running));
     });

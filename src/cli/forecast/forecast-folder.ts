@@ -19,10 +19,13 @@ import { liveFleets, runningCommits } from "./live-fleets.ts";
 import { readBase } from "./read-base.ts";
 import { readGivenSamples } from "./read-samples.ts";
 import { NOT_RUN, runForecast, UNDECLARED } from "./run-forecast.ts";
-import { writeForecasts } from "./write-forecast.ts";
+import { writeForecasts, type Written } from "./write-forecast.ts";
 import { DECLARED } from "../../domain/data-flow/gate/forecasts.ts";
 import { UNACCEPTED } from "../../domain/forecast/accepted-losses.ts";
 import { COLLECTOR_FAILS } from "../../domain/forecast/collector-errors.ts";
+import { checkLosses } from "./fail-on-loss.ts";
+import { shortId } from "../../domain/commit/commit-state.ts";
+import type { FleetForecast } from "../../domain/forecast/report.ts";
 
 /** Returns the exit code. Throws CannotRun. */
 export async function forecastFolder(
@@ -63,8 +66,8 @@ export async function forecastFolder(
     accepted: options.acceptLoss ?? [],
     knowsHosts: plan !== undefined && options.against === undefined,
   };
-  const hasRun = !forecasts.some(({ notes }) => notes.some(({ code }) => code === NOT_RUN));
-  const written = options.write === true && hasRun ? await writeForecasts(forecasts, target, running) : undefined;
+  const written =
+    options.write === true && hasRun(forecasts) ? await writeForecasts(forecasts, target, running) : undefined;
   const shown = forecasts.map((it) => ({
     ...it,
     effects: it.effects.filter(({ code }) => !written || (code !== DECLARED && code !== UNACCEPTED)),
@@ -77,14 +80,43 @@ export async function forecastFolder(
       warnings.map((it) => visible(`New warning: ${issueLine(it)}`)).join("\n"),
     ),
   );
+  if (options.against === undefined) noteUnfinished(unfinished.commits, forecasts, options, context);
+  return options.failOnLoss === true ? checkLosses(forecasts, context) : conclude(forecasts, written, options, context);
+}
+
+const hasRun = (forecasts: readonly FleetForecast[]): boolean =>
+  !forecasts.some(({ notes }) => notes.some(({ code }) => code === NOT_RUN));
+
+/** Says what was written, and returns the exit code. */
+function conclude(
+  forecasts: readonly FleetForecast[],
+  written: Written | undefined,
+  { write }: CommandOptions,
+  { io }: Context,
+): number {
   if (written !== undefined) {
     const lines = [...written.declared, ...written.refused];
-    context.io.err(lines.length > 0 ? lines.map(visible).join("\n") : "No volume changes, so nothing was written.");
-  }
-  if (!hasRun && options.write === true) context.io.err("Nothing was written, because a sample could not be compared.");
-  if (!hasRun) return 2;
+    io.err(lines.length > 0 ? lines.map(visible).join("\n") : "No volume changes, so nothing was written.");
+  } else if (write === true) io.err("Nothing was written, because a sample could not be compared.");
+  if (!hasRun(forecasts)) return 2;
   if (forecasts.some(({ effects }) => effects.some(({ code }) => code === COLLECTOR_FAILS))) return 2;
   return written !== undefined && written.refused.length > 0 ? 1 : 0;
+}
+
+/** The server's commit already has a held change, so comparing with it would make that change look harmless. */
+function noteUnfinished(
+  commits: ReadonlyMap<string, string>,
+  forecasts: readonly FleetForecast[],
+  options: CommandOptions,
+  { io }: Context,
+): void {
+  for (const [fleet, commit] of commits)
+    if ((options.fleet ?? fleet) === fleet && !forecasts.some((it) => it.fleet === fleet))
+      io.err(
+        visible(
+          `note: the last change of ${fleet} has not reached all hosts. To forecast that change, add: --fleet ${fleet} --against ${shortId(commit)}`,
+        ),
+      );
 }
 
 const commitReader =

@@ -14,7 +14,12 @@ import { findObject, fleets, policyOf } from "../../domain/gitops/snapshot.ts";
 import type { Verdict } from "../../domain/gitops/validate.ts";
 import { CannotTest } from "../../domain/pipeline-test/problem.ts";
 import { listText, plural } from "../../domain/plural.ts";
-import { freezeFlowPolicy, type Forecast } from "../../domain/data-flow/gate/flow-policy.ts";
+import {
+  declaredAllowances,
+  freezeFlowPolicy,
+  type Allowance,
+  type Forecast,
+} from "../../domain/data-flow/gate/flow-policy.ts";
 import { DECLARED, declaredEffect, declaredForecasts } from "../../domain/data-flow/gate/forecasts.ts";
 import { maskInText } from "../../domain/secrets/mask.ts";
 import type { Context } from "../command.ts";
@@ -140,7 +145,13 @@ async function forecastFleet(job: Running, before: Fleet | undefined, after: Fle
       ...(files.length === 0 ? [{ code: NO_SAMPLE, message: `For real data, run \`myrctl sample ${fleet}\`.` }] : []),
       ...(declared.length > 0 ? [] : adviceFor(job.verdicts.after, after, report)),
     ];
-    return { ...report, effects: [...unacceptedLosses(report, forecasts), ...report.effects, ...fromConfigs], notes };
+    const granted = { forecasts, allowances: newAllowances(job.verdicts, { before, after }) };
+    const losses = unacceptedLosses(
+      variants.flatMap(({ streams }) => streams),
+      granted,
+      job.options.failOnLoss === true,
+    );
+    return { ...report, effects: [...losses, ...report.effects, ...fromConfigs], notes };
   } catch (error) {
     if (!(error instanceof CannotRun) && !(error instanceof CannotTest)) throw error;
     // Once a collector has data, its errors can quote the data.
@@ -221,6 +232,12 @@ function declaredFor(verdict: Verdict, fleet: Fleet, configuration: string): For
   return dataFlow === undefined
     ? []
     : declaredForecasts({ ...freezeFlowPolicy(dataFlow), configuration }, fleet.name, []);
+}
+
+/** An entry applies to one change, so those of the older revision accept nothing. */
+function newAllowances(verdicts: Pair<Verdict>, fleet: Pair<Fleet>): Allowance[] {
+  const [was, is] = (["before", "after"] as const).map((it) => policyOf(verdicts[it], fleet[it]).spec.dataFlow);
+  return is === undefined ? [] : declaredAllowances(freezeFlowPolicy(is), fleet.after.name, was?.expected ?? []);
 }
 
 function adviceFor(verdict: Verdict, fleet: Fleet, { streams }: FleetForecast): Finding[] {

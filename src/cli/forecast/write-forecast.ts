@@ -53,7 +53,7 @@ export async function writeForecasts(
     if (lost.length > 0) {
       const flags = lost.map((it) => `--accept-loss ${shellWord(it)}`).join(" ");
       written.refused.push(
-        `${name}: nothing was declared, because the change loses all the data of a signal for ${listText(lost)}. Fix the change, or if that is intended, add: ${flags}`,
+        `${name}: nothing was declared, because the change loses the name, or all the data of a signal, for ${listText(lost)}. Fix the change, or if that is intended, add: ${flags}`,
       );
       continue;
     }

@@ -1,5 +1,10 @@
 /** The loss of a whole service is accepted only by its name. */
-import type { Forecast } from "../data-flow/gate/flow-policy.ts";
+import { serviceDrop, type FlowPolicy } from "../data-flow/gate/flow-policy.ts";
+import { serviceName } from "../data-flow/services/counts.ts";
+import { OTLP } from "../pipeline-test/otlp.ts";
+import { BUILT_IN_SERVICE } from "./built-in-sample.ts";
+import type { StreamForecast } from "./compare-stream.ts";
+import { keyOf } from "./routes.ts";
 import { namesText, type Finding } from "./comparison.ts";
 import type { FleetForecast } from "./report.ts";
 
@@ -9,11 +14,22 @@ export const lostIn = ({ streams }: FleetForecast): string[] => [
   ...new Set(streams.flatMap(({ lostServices = [] }) => lostServices)),
 ];
 
-/** The lost services that the declared forecasts do not name. */
-export const unacceptedLosses = ({ streams }: FleetForecast, declared: readonly Forecast[]): Finding[] =>
-  streams.flatMap(({ exporter, signal, lostServices = [] }) => {
-    const accepted = declared.find((it) => it.exporter === exporter && it.signal === signal)?.lostServices ?? [];
-    const names = lostServices.filter((name) => !accepted.includes(name));
-    const message = `${exporter} would get no ${signal} of ${namesText(names)}, and no declaration accepts that`;
+/** What the built-in sample's service is called in messages and declarations. */
+const UNSAMPLED = "(unsampled services)";
+
+/** The losses that the gate's own rule would not accept. `isStrict` counts every name that is gone. */
+export function unacceptedLosses(
+  streams: readonly StreamForecast[],
+  granted: Pick<FlowPolicy, "allowances" | "forecasts">,
+  isStrict: boolean,
+): Finding[] {
+  return [...Map.groupBy(streams, keyOf).values()].flatMap((same) => {
+    const [{ id, signal: kind }] = same as [StreamForecast];
+    const signal = OTLP[kind].pipeline;
+    const names = [...new Set(same.flatMap(({ lost, gone }) => (isStrict ? [...lost, ...gone] : lost)))]
+      .map((name) => (name === BUILT_IN_SERVICE ? UNSAMPLED : name))
+      .filter((name) => serviceDrop(granted, { signal, name: serviceName(name) }, [id]) < 1);
+    const message = `${id} would get no ${signal} under the ${names.length === 1 ? "name" : "names"} ${namesText(names)}, and no declaration accepts that`;
     return names.length === 0 ? [] : { code: UNACCEPTED, message };
   });
+}

@@ -7,8 +7,9 @@ import { isSampler, type Step } from "./stand-ins.ts";
 import type { Tally } from "./tally.ts";
 import { findingsOf } from "./findings.ts";
 import { MIN_ITEMS, type Comparison, type Finding, namesText } from "./comparison.ts";
-import { lostServices, serviceShares } from "./service-findings.ts";
+import { goneServices, isNameless, lostServices, serviceShares } from "./service-findings.ts";
 import { isFieldName } from "../sampling/mask.ts";
+import { BUILT_IN_SERVICE } from "./built-in-sample.ts";
 
 export type Pair<T> = { before: T; after: T };
 /** `own` is the output for the user's sample. `all` also includes the output for the built-in sample. */
@@ -49,6 +50,8 @@ export type StreamForecast = End & {
   rough?: number;
   /** The services of the user's sample that this exporter no longer gets. */
   lost: string[];
+  /** Every name that it no longer gets: also through a rename, or only in the built-in sample. */
+  gone: string[];
   findings: Finding[];
 };
 
@@ -62,7 +65,8 @@ export function compareStream(observed: Observed, context: Context): StreamForec
   const stream = { id, oldId, signal };
   if (routes.before === undefined || routes.after === undefined) {
     const trend = routes.after === undefined ? "removed" : "added";
-    return { ...stream, trend, isBuiltIn: false, lost: [...own.before.services.keys()], findings: [] };
+    const gone = realNames([...all.before.services.keys()], own.before);
+    return { ...stream, trend, isBuiltIn: false, lost: [...own.before.services.keys()], gone, findings: [] };
   }
   const stepsOn = (side: "before" | "after"): Step[] =>
     (routes[side]?.steps ?? []).flatMap((step) => context.steps[side].get(step) ?? []);
@@ -109,6 +113,10 @@ export function compareStream(observed: Observed, context: Context): StreamForec
     ...(noFigure !== undefined && (context.hasFile || own.before.items >= MIN_ITEMS) && { noFigure }),
     ...(isRough && { rough: own.after.items / own.before.items - 1 }),
     lost: own.before.items === 0 ? [] : lostServices(compare(own)),
+    gone: realNames(
+      [own, all].flatMap((it) => goneServices(compare(it))),
+      own.before,
+    ),
     findings: [
       ...findings,
       ...(unseen.length > 0 && hasOwn ? [maskedValues(unseen, signal)] : []),
@@ -116,6 +124,12 @@ export function compareStream(observed: Observed, context: Context): StreamForec
       ...(figures === undefined && isResampled && trend !== "none" ? [samplingChanged(signal)] : []),
     ],
   };
+}
+
+/** The built-in service stands for the user's services, unless the user's sample names some. */
+function realNames(names: readonly string[], own: Tally): string[] {
+  const hasOwn = ![...own.services.keys()].every(isNameless);
+  return [...new Set(names)].filter((name) => !isNameless(name) && !(hasOwn && name === BUILT_IN_SERVICE));
 }
 
 const maskedValues = (steps: readonly string[], signal: End["signal"]): Finding => ({

@@ -22,8 +22,9 @@ const [CART, CHECKOUT] = [logs(200, "cart"), logs(5, "checkout")];
 
 test.each<[string, Logs, string[]]>([
   ["dropped", CART, ["service_lost"]],
-  ["stripped of every name", logs(205), ["attribute_lost"]],
-  ["stripped of one name", [...CART, ...logs(5)], ["attribute_partly_lost"]],
+  ["stripped of every name", logs(205), ["service_name_lost", "attribute_lost"]],
+  ["stripped of one name", [...CART, ...logs(5)], ["service_name_lost", "attribute_partly_lost"]],
+  ["redacted", logs(205, "****"), ["service_name_lost", "attribute_changed"]],
   ["renamed", [...CART, ...logs(5, "pay")], ["attribute_changed"]],
   ["merged into another", logs(205, "cart"), ["attribute_changed"]],
   ["partly merged", [...logs(201, "cart"), ...logs(4, "checkout")], ["attribute_changed"]],

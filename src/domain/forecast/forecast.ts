@@ -91,7 +91,8 @@ export async function forecastOf(
   const observed = observe(revisions, results);
   const streams = observed.map((it) => {
     const stream = compareStream(it, { ...context, input: inputs.get(it.signal) ?? emptyTally() });
-    return { ...stream, lost: stream.lost.filter((name) => !hasMoved(name, it, observed)) };
+    const stays = (name: string): boolean => !hasMoved(name, it, observed);
+    return { ...stream, lost: stream.lost.filter(stays), gone: stream.gone.filter(stays) };
   });
   const { effects, notes } = coverageOf(revisions, steps, plan, streams);
   const sampled = new Set(own.flatMap(([, { services }]) => [...services.keys()]));
@@ -112,13 +113,15 @@ const asRecorded = (revisions: Revisions, { files, tests }: Samples, nowMs: numb
 /** A service is not lost if another backend takes it over, or already has it when its exporter is removed. */
 const hasMoved = (service: string, from: Observed, all: readonly Observed[]): boolean =>
   (isLocalExporter(from.id) && all.some((it) => it.signal === from.signal && !isLocalExporter(it.id))) ||
-  all.some(
-    ({ id, signal, own }) =>
-      signal === from.signal &&
-      !isLocalExporter(id) &&
-      own.after.services.has(service) &&
-      (from.routes.after === undefined || !own.before.services.has(service)),
-  );
+  all.some((it) => {
+    const { before, after } = from.own.before.services.has(service) ? it.own : it.all;
+    return (
+      it.signal === from.signal &&
+      !isLocalExporter(it.id) &&
+      after.services.has(service) &&
+      (from.routes.after === undefined || !before.services.has(service))
+    );
+  });
 
 function errorsOf(
   { errors, isBuiltIn }: Result,

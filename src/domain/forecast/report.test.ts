@@ -10,7 +10,7 @@ function variant(agent: string, figures = {}, more: Partial<StreamForecast> = {}
     agents: [agent],
     effects: [],
     notes: [],
-    streams: [{ ...stream, findings: [], lost: [], figures: { ...FIGURES, ...figures }, ...more }],
+    streams: [{ ...stream, findings: [], lost: [], gone: [], figures: { ...FIGURES, ...figures }, ...more }],
   };
 }
 

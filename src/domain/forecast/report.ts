@@ -20,7 +20,7 @@ export type StreamChange = {
   bytes: number | null;
   /** The records of the sample that the figures rest on. */
   records: number;
-  /** The services of the sample that lose all their items. Absent if there are none. */
+  /** The services of the sample that lose all their items, or their name. Absent if there are none. */
   lostServices?: string[];
   /** The change at the fleet's live rates. */
   itemsPerDay?: number;

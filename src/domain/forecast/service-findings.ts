@@ -17,15 +17,34 @@ function withoutTraceIds({ before, after, signal, isSampled }: Comparison): stri
   );
 }
 
-/** A service whose items turn up under another name was renamed or merged, and is not lost. */
-export function lostServices(it: Comparison): string[] {
+/** The names that the exporter no longer gets. */
+export const goneServices = (it: Comparison): string[] => [
+  ...new Set([
+    ...vanished(it.after.items === 0 ? { ...it, isSampled: false } : it, itemsByService),
+    ...withoutTraceIds(it),
+  ]),
+];
+
+/** No name, the default of the SDKs, or what a redaction leaves. */
+export const isNameless = (name: string): boolean =>
+  name === NO_SERVICE || /^(?:unknown(?:_service.*)?|\W*redacted\W*|[^\p{L}\p{N}]+)$/iu.test(name);
+
+/** The services whose items arrive without a name. */
+function strippedServices(it: Comparison): string[] {
+  const before = itemsByService(it.before);
+  if (![...itemsByService(it.after)].some(([name, items]) => isNameless(name) && items > (before.get(name) ?? 0)))
+    return [];
+  const dropped = droppedServices(it);
+  return goneServices(it).filter((name) => !isNameless(name) && !dropped.includes(name));
+}
+
+/** Nobody finds the data of a service that has lost its name. */
+export const lostServices = (it: Comparison): string[] => [...droppedServices(it), ...strippedServices(it)];
+
+/** A service whose items turn up under another name was renamed or merged, and is not dropped. */
+function droppedServices(it: Comparison): string[] {
   const [before, after] = [itemsByService(it.before), itemsByService(it.after)];
-  const gone = [
-    ...new Set([
-      ...vanished(it.after.items === 0 ? { ...it, isSampled: false } : it, itemsByService),
-      ...withoutTraceIds(it),
-    ]),
-  ];
+  const gone = goneServices(it);
   const copies = Math.max(1, Math.round(it.after.items / it.before.items));
   const gained = [...after].reduce(
     (sum, [name, items]) => sum + Math.max(0, items - copies * (before.get(name) ?? 0)),
@@ -48,10 +67,16 @@ export function serviceFindings(it: Comparison): Finding[] {
   // The built-in sample's own services stand for a receiver, whose loss has a finding of its own.
   const isReal = (name: string): boolean =>
     name !== BUILT_IN_SERVICE && (name !== NO_SERVICE || before.services.get(name)?.receivers.size === 0);
-  const lost = lostServices(it).filter(isReal);
-  const rare = it.isSampled && measured !== undefined ? lostServices({ ...it, ...measured, isSampled: false }) : [];
+  const lost = droppedServices(it).filter(isReal);
+  const rare = it.isSampled && measured !== undefined ? droppedServices({ ...it, ...measured, isSampled: false }) : [];
   return [
     ...finding("service_lost", lost, `@ loses all its ${signal}`, `@ lose all their ${signal}`),
+    ...finding(
+      "service_name_lost",
+      strippedServices(it).filter(isReal),
+      `@ loses its name in ${signal}`,
+      `@ lose their names in ${signal}`,
+    ),
     ...finding(
       "service_rare",
       rare.filter((name) => !lost.includes(name) && !after.services.has(name)),

@@ -1,5 +1,6 @@
 # Keeps one comment on each pull request up to date with the server's plan and the effect on the data. To turn it on, set
 # the variable MYRIARCH_SERVER to the server's URL, and the secret MYRIARCH_TOKEN to an API token with the viewer role.
+# The job fails if a service or its name is lost, unless the policy declares that.
 name: plan
 # Do not use pull_request_target: it would show your hosts to anyone who opens a pull request.
 on:
@@ -44,4 +45,4 @@ jobs:
             git -c user.name=CI -c user.email=ci@example.com merge --no-edit "origin/$GITHUB_BASE_REF"
           fi
           sh .ci/install-myrctl.sh
-          printenv MYRIARCH_TOKEN | myrctl plan --folder . --comment --token-file /dev/stdin
+          printenv MYRIARCH_TOKEN | myrctl plan --folder . --comment --fail-on-loss --token-file /dev/stdin

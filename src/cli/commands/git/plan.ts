@@ -43,6 +43,8 @@ async function runPlan(context: Context, revision: string | undefined, options: 
   const { all = false, comment = false, commentKey: key = "default" } = options;
   const isMarkdown = options.format === "markdown";
   if (isMarkdown && context.format() !== "table") throw new UsageError("pass --format markdown or -o, not both");
+  if (options.failOnLoss === true && !options.forecast)
+    throw new UsageError("pass --fail-on-loss or --no-forecast, not both");
   if (options.commentKey !== undefined && !comment) throw new UsageError("--comment-key requires --comment");
   if (!/^\w[\w.-]{0,62}$/.test(key))
     throw new UsageError("--comment-key must be up to 63 letters, digits, dots and hyphens");
@@ -71,6 +73,8 @@ async function runPlan(context: Context, revision: string | undefined, options: 
   if (pull !== undefined)
     await postComment(context, pull, key, (maxBytes) => planMarkdown(plan, { name: commit, all, maxBytes }));
   if (!plan.valid || isAtFault(plan)) context.exitCode(1);
+  else if (options.failOnLoss === true)
+    context.exitCode((await import("../../forecast/fail-on-loss.ts")).checkLosses(plan.forecast ?? [], context));
 }
 
 /** Reads `--sample` first, so that a bad one is refused before any request. */
