@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import type { z } from "zod";
@@ -25,7 +26,8 @@ let stage: Stage;
 let api: TourApi;
 let otlpPort: number;
 let isDown = false;
-let sent = 0;
+let isSending = true;
+const accepted: string[] = [];
 const arrived = new Set<string>();
 
 const backend = createServer((request, response) => {
@@ -37,38 +39,54 @@ const backend = createServer((request, response) => {
   });
 });
 
-async function send(requests: number): Promise<void> {
-  for (let at = 0; at < requests; at++) {
-    const logRecords = Array.from({ length: 20 }, () => ({ body: { stringValue: `record-${sent++}` } }));
+/** Sends through all restarts, and notes the records that the collector has acknowledged. */
+async function send(): Promise<void> {
+  for (let sent = 0; ; await setTimeout(50)) {
+    if (!isSending) return;
+    const records = Array.from({ length: 20 }, () => `record-${sent++}`);
+    const logRecords = records.map((stringValue) => ({ body: { stringValue } }));
     const body = JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] });
     const headers = { "content-type": "application/json" };
-    const response = await fetch(`http://127.0.0.1:${otlpPort}/v1/logs`, { method: "POST", headers, body });
-    expect(response.status, await response.text()).toBe(200);
+    const response = await fetch(`http://127.0.0.1:${otlpPort}/v1/logs`, { method: "POST", headers, body }).catch(
+      () => {},
+    );
+    await response?.body?.cancel();
+    if (response?.status === 200) accepted.push(...records);
   }
 }
 
-const configOf = (exporter: string) => ({
-  extensions: { file_storage: { directory: join(dataDir, "queues"), create_directory: true } },
-  receivers: { otlp: { protocols: { http: { endpoint: `127.0.0.1:${otlpPort}` } } } },
-  exporters: {
-    [exporter]: {
-      endpoint: `http://127.0.0.1:${(backend.address() as AddressInfo).port}`,
-      encoding: "json",
-      compression: "none",
-      retry_on_failure: { initial_interval: "1s", max_interval: "1s", max_elapsed_time: "0s" },
-      sending_queue: { storage: "file_storage" },
-    },
-  },
-  service: { extensions: ["file_storage"], pipelines: { logs: { receivers: ["otlp"], exporters: [exporter] } } },
-});
+function configOf(exporter: string, draining?: string): object {
+  const settings = () => ({
+    endpoint: `http://127.0.0.1:${(backend.address() as AddressInfo).port}`,
+    encoding: "json",
+    compression: "none",
+    retry_on_failure: { initial_interval: "1s", max_interval: "1s", max_elapsed_time: "0s" },
+    sending_queue: { storage: "file_storage", batch: { flush_timeout: "200ms" } },
+  });
+  const pipelines = {
+    logs: { receivers: ["otlp"], processors: ["batch"], exporters: [exporter] },
+    ...(draining && { "logs/drain": { receivers: ["nop"], exporters: [draining] } }),
+  };
+  return {
+    extensions: { file_storage: { directory: join(dataDir, "queues"), create_directory: true } },
+    receivers: { otlp: { protocols: { http: { endpoint: `127.0.0.1:${otlpPort}` } } }, nop: {} },
+    processors: { batch: {} },
+    exporters: { [exporter]: settings(), ...(draining && { [draining]: settings() }) },
+    service: { extensions: ["file_storage"], pipelines },
+  };
+}
 
-async function commit(config: object): Promise<string> {
+async function commit(config: object, dataFlow?: object): Promise<string> {
   const sha = await stage.repository.commit("Change the pipeline", async (work) => {
     const metadata = { name: "queue" };
     const write = (file: string, kind: string, spec: object): Promise<void> =>
       writeFile(join(work, file), stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata, spec }));
     await write("blueprints/queue.yaml", "Blueprint", { config });
-    await write("policies/queue.yaml", "RolloutPolicy", { waves: [{ name: "all", upTo: "100%" }], healthWait: "1s" });
+    await write("policies/queue.yaml", "RolloutPolicy", {
+      waves: [{ name: "all", upTo: "100%" }],
+      healthWait: "1s",
+      dataFlow,
+    });
     const fleet = { selector: {}, blueprint: "queue", rolloutPolicy: "queue" };
     await editYaml(join(work, "fleets", "demo.yaml"), ["spec"], fleet);
   });
@@ -99,6 +117,7 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
     );
   }, 1_800_000);
   afterAll(async () => {
+    isSending = false;
     await stage?.stop();
     backend.closeAllConnections();
     backend.close();
@@ -106,7 +125,7 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
   });
 
   it(
-    "is renamed only after an outage, and every record arrives",
+    "is renamed in two steps under traffic, with the gate or during an outage, and every record arrives",
     async () => {
       await commit(configOf("otlphttp"));
       await pollApi(
@@ -115,28 +134,30 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
         WAIT_MS,
         { explain },
       );
-      isDown = true;
-      await send(50);
+      const sending = send();
       const [host] = await api.collectors();
       const isReported = async () => {
         const { current } = await api.get<z.output<typeof agentFlow>>(`/api/v1/agents/${host?.uid}/flow`);
-        return current?.rates.exporters.some(({ queueSize }) => queueSize === 50);
+        return current != null && arrived.size > 10_000;
       };
-      await pollApi("the host reports the outage", isReported, WAIT_MS);
-      const rename = await commit(configOf("otlp_http"));
-      const { n } = await until(rename, "paused");
-      await send(50);
-      expect([await api.targets("demo", n), arrived.size]).toMatchObject([[{ phase: "pending" }], 0]);
+      await pollApi("the host has a baseline", isReported, WAIT_MS);
+      const gate = { window: "15s" };
+      const held = await until(await commit(configOf("otlp_http"), gate), "paused");
+      expect(await api.targets("demo", held.n)).toMatchObject([{ phase: "pending" }]);
+      await until(await commit(configOf("otlp_http", "otlphttp"), gate), "succeeded");
+      const { n } = await until(await commit(configOf("otlp_http"), gate), "succeeded");
+      expect((await api.rollout("demo", n)).queueLoss).toBeUndefined();
+
+      isDown = true;
+      await until(await commit(configOf("otlp_http/b", "otlp_http")), "succeeded");
+      const removal = await commit(configOf("otlp_http/b"));
+      await until(removal, "paused");
       isDown = false;
-      await until(rename, "succeeded");
-      await send(1);
-      await expect.poll(() => arrived.size, { timeout: WAIT_MS }).toBe(sent);
-      const loss = await pollApi(
-        "the old queue is reported",
-        async () => (await api.rollout("demo", n)).queueLoss,
-        WAIT_MS,
-      );
-      expect(loss).toMatchObject({ hosts: 1, items: null, isCertain: false });
+      await until(removal, "succeeded");
+      isSending = false;
+      await sending;
+      await expect.poll(() => accepted.filter((it) => !arrived.has(it)).length, { timeout: WAIT_MS }).toBe(0);
+      console.log("COUNT", accepted.length, arrived.size);
     },
     5 * WAIT_MS,
   );

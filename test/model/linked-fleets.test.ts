@@ -221,17 +221,24 @@ describe("consumers of one group", () => {
     expect(outcome()).toEqual(["succeeded", 3]);
   });
 
-  test("are held before any restart if they leave a topic, until a user confirms that", async () => {
-    await start(["a", "a"], wired(kafka({ topics: ["spans", "audit"] }), BACKEND));
-    for (const host of world.hosts)
-      host.reports = () => flow(READS, BACKEND, { accepted: changed() < 2 ? 3_000 : 1_000 });
-    await change({ sections: wired(READS, BACKEND) });
-    await pass(2);
-    expect(outcome()).toEqual(["paused", 0]);
-    await world.control("resume");
-    await pass(8);
-    expect(outcome()).toEqual(["succeeded", 2]);
-  });
+  test.each([
+    [1_500, "succeeded"],
+    [300, "paused"],
+  ])(
+    "are held before they leave one of two topics, and with %i of 3,000 items left after a resume are %s",
+    async (left, state) => {
+      await start(["a", "a"], wired(kafka({ topics: ["spans", "audit"] }), BACKEND));
+      for (const host of world.hosts)
+        host.reports = () => flow(READS, BACKEND, { accepted: changed() < 2 ? 3_000 : left });
+      const waves = [...POLICY.waves, { name: "rest", upTo: "100%", bake: "3m" }];
+      await change({ sections: wired(READS, BACKEND), policy: { ...POLICY, waves, dataFlow: {} } });
+      await pass(2);
+      expect(outcome()).toEqual(["paused", 0]);
+      await world.control("resume");
+      await pass(10);
+      expect(outcome()).toEqual([state, 2]);
+    },
+  );
 
   test("are held if their sum falls", async () => {
     await tune((isChanged) => (isChanged ? 0.4 : 1));

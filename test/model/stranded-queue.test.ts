@@ -1,4 +1,4 @@
-/** A change that abandons a queue on disk waits until the queue has drained, or until a user gives it up. */
+/** A change that abandons a queue on disk waits until the queue has no input and is empty, or until a user gives it up. */
 import { beforeEach, expect, test } from "vitest";
 import { useDatabase, type Database } from "./support/database.ts";
 import { helpersOf, must, REST, runs } from "./support/examples.ts";
@@ -36,14 +36,40 @@ const POLICIES = [
 const UNKNOWN = { queues: [{ isOnDisk: true, isUnmeasured: true, items: null, isCertain: false }] };
 const backlogs = async () => (await losses()).filter(({ queues }) => queues.some((it) => !it.isUnmeasured));
 
-test.each(POLICIES)("%s the gate, draining releases a host, and what it leaves is unknown", async (_, policy) => {
-  await setQueueing(true);
-  await move(policy);
-  for (const minutes of [3, 11, 11, 11]) await world.wait(minutes);
-  expect([runs(host, NEW), Object.keys(must(world.newest).holds)]).toEqual([false, ["data_flow"]]);
-  await setQueueing(false);
-  for (const minutes of [3, 3]) await world.wait(minutes);
-  expect([world.newest?.state, count(NEW), await losses()]).toMatchObject(["succeeded", 2, [UNKNOWN, UNKNOWN]]);
+const ON_DISK = { sampling_initial: 1, sending_queue: { storage: "file_storage" } };
+const DRAIN = { "traces/drain": { receivers: ["nop"], exporters: ["debug"] } };
+const renamed = (more = {}) => ({
+  receivers: { otlp: { protocols: { grpc: {} } }, nop: {} },
+  exporters: { debug: ON_DISK, "debug/new": ON_DISK },
+  service: {
+    extensions: ["file_storage"],
+    pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug/new"] }, ...more },
+  },
+});
+
+test.each(POLICIES)("%s the gate, a rename is held, and passes in two steps without a loss", async (_, policy) => {
+  const [idle, LAST] = [
+    { signal: "traces", sent: 0, failed: 0, queueSize: 0, queueCapacity: 1_000 } as const,
+    { batch: 103 },
+  ];
+  let rest = { sent: 500, queueSize: 5 };
+  for (const it of world.hosts)
+    it.reports = () => {
+      const old = runs(it, NEW) ? [{ ...idle, id: "debug", ...(it === host && rest) }] : [];
+      return runs(it, NEW) || runs(it, LAST) ? { exporters: [{ ...idle, id: "debug/new", sent: 3_000 }, ...old] } : {};
+    };
+  const settle = async () => {
+    for (const minutes of [1, 3, 3]) await world.wait(minutes);
+    return [world.newest?.holds.data_flow?.flow ?? world.newest?.state, count(LAST)];
+  };
+  await world.commit({ ...LAST, sections: renamed(), policy: policy ?? { waves: [REST] } });
+  expect(await settle()).toEqual(["queue_in_use", 0]);
+  await world.commit({ ...NEW, sections: renamed(DRAIN) });
+  expect([await settle(), await losses()]).toEqual([["succeeded", 0], []]);
+  await world.commit({ ...LAST, sections: renamed() });
+  expect(await settle()).toEqual(["undrained", 1]);
+  rest = { sent: 0, queueSize: 0 };
+  expect([await settle(), await losses()]).toEqual([["succeeded", 2], []]);
 });
 
 test.each(POLICIES)("%s the gate, resume gives the queue up, and the loss is reported", async (_, policy) => {
@@ -57,6 +83,7 @@ test.each(POLICIES)("%s the gate, resume gives the queue up, and the loss is rep
 
 test("a rollback does not wait, and reports the queue that it leaves behind", async () => {
   await move();
+  await accept("resume");
   await setQueueing(true);
   await accept("rollback");
   expect(count(NEW)).toBe(0);
@@ -64,34 +91,25 @@ test("a rollback does not wait, and reports the queue that it leaves behind", as
   expect(await backlogs()).toMatchObject([{ cause: "rollback", queues: [{ isOnDisk: true }] }]);
 });
 
-test("an outage that began after the last report keeps the host waiting", async () => {
-  await world.wait(0.4);
-  host.isQueueing = true;
-  await move();
-  expect(count(NEW)).toBe(0);
-  await world.wait(1);
-  expect([count(NEW), runs(host, NEW)]).toEqual([1, false]);
-});
-
 test.each([0, 1])("a rollback after %i minutes finds the old queues, and leaves the new ones", async (minutes) => {
   await move();
+  await accept("resume");
   await world.wait(minutes);
   await accept("rollback");
   await world.wait(1);
   expect(await losses()).toMatchObject(world.hosts.map(() => ({ ...UNKNOWN, cause: "rollback" })));
 });
 
-test.each([
-  ["its queue drains", () => setQueueing(false)],
-  ["a resume", () => accept("resume", { on: must(world.rollouts.find(({ n }) => n === 0)) })],
-])("a host that missed the rollout catches up only after %s", async (_, release) => {
-  await setQueueing(true);
-  await world.setConnected(host, false);
-  await move();
+test("a host that missed the rollout catches up only after a resume", async () => {
+  for (const it of world.hosts) await world.setConnected(it, it !== host);
+  await world.commit({ ...NEW, sections: renamed(DRAIN), policy: { waves: [REST] } });
+  must(world.hosts[1]).reports = () => ({ exporters: [] });
   await world.wait(11);
+  await world.commit({ sections: renamed() });
+  for (const minutes of [1, 11]) await world.wait(minutes);
   await world.setConnected(host, true);
   await world.wait(2);
   expect([world.newest?.state, count(NEW)]).toEqual(["succeeded", 1]);
-  await release();
+  await accept("resume", { on: must(world.rollouts.find(({ n }) => n === 0)) });
   expect(count(NEW)).toBe(2);
 });

@@ -27,8 +27,7 @@ import {
   reportEveryMs,
   type FlowPolicy,
 } from "../../src/domain/data-flow/gate/flow-policy.ts";
-import { decideOnQueues, strandedBy, undrainedOf } from "../../src/domain/data-flow/gate/stranded-queues.ts";
-import { hasQueuedData, isStalled } from "../../src/domain/data-flow/queue.ts";
+import { decideOnQueues, queuesOf, undrainedOf } from "../../src/domain/data-flow/gate/stranded-queues.ts";
 import { encodeReport } from "../../src/domain/data-flow/wire.ts";
 import { streamsOf } from "../../src/domain/data-flow/gate/touched-streams.ts";
 import { valueAt } from "../../src/domain/value-at.ts";
@@ -117,14 +116,12 @@ function awaitQueues(
   gate: FlowPolicy,
   otherwise: GateVerdict,
 ): GateVerdict {
-  const [last, stalled] = [samples.at(-1), samples.findLast((it) => it.exporters.some(isStalled))];
+  const last = samples.at(-1);
   if (last === undefined) return otherwise;
   const queues = undrainedOf({
-    report: encodeReport(last),
-    atMs: last.atMs,
-    wasQueued: last.exporters.some(hasQueuedData),
-    stalledAgoMs: stalled === undefined ? null : last.atMs - stalled.atMs,
-    rollouts: [{ queues: strandedBy([change]), gate, resumed: [] }],
+    config: "",
+    latest: { report: encodeReport(last), atMs: last.atMs },
+    rollouts: [{ queues: queuesOf([{ config: "", abandoned: change.abandoned ?? [] }]), gate, resumed: [] }],
   });
   return decideOnQueues([{ name: "canary", queues }], otherwise, 0);
 }

@@ -2,7 +2,7 @@
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
 import type { Common } from "./catalog/columns.ts";
-import { settingAt, textsAt, usedIds, wiringOf, type Component } from "./config.ts";
+import { settingAt, textsAt, usedIds, wiringOf, type Component, type Pipeline } from "./config.ts";
 import { currentType, parseId, rowOf, typeOf } from "./id.ts";
 
 type Kind = "queue on disk" | "offsets" | NonNullable<Common["keeps"]>[0];
@@ -10,9 +10,17 @@ type Place = { section: "receivers" | "exporters"; signal: string; id: string };
 /** `key` can contain secrets, so it is only compared. */
 type State = { what: Kind; key: string };
 /** A receiver or exporter, for one signal. `fromStart`: without state, it reads all that its sources still have. */
-export type Keeper = Place & { states: State[]; sources: string[]; fromStart: boolean };
+export type Keeper = Place & { states: State[]; sources: string[]; fromStart: boolean; isDraining: boolean };
 /** Stored as JSON. `id` is from before the change. */
-export type Abandoned = Place & { what: Kind; hasHeir: boolean; rereads: boolean };
+export type Abandoned = Place & { what: Kind; hasHeir: boolean; rereads: boolean; isDraining?: true };
+
+/** The pipeline has no input, and exists only so that an exporter sends the rest of its queue on disk. */
+export const onlyDrains = (config: unknown, { receivers, exporters }: Pipeline): boolean =>
+  receivers.every((id) => rowOf("receivers", id).isIdle) &&
+  exporters.some((id) => statesOf(config, { section: "exporters", id }).some(({ what }) => what === "queue on disk"));
+
+export const HOW_TO_DRAIN =
+  "to lose nothing, keep the old exporter and its storage in a pipeline whose only receiver is nop, and remove it in a later commit";
 
 export function keepersOf(written: unknown): Keeper[] {
   const wiring = wiringOf(written);
@@ -23,7 +31,17 @@ export function keepersOf(written: unknown): Keeper[] {
         const reads = section === "receivers" ? Object.values(rowOf(section, id).reads) : [];
         const sources = reads.flatMap((it) => it.at).flatMap((path) => textsAt(at(path)));
         const fromStart = at("start_at") === "beginning" || at("initial_offset") === "earliest";
-        return { section, signal, id, sources, fromStart, states: statesOf(wiring.config, { section, id }) };
+        const own = wiring.pipelines.filter((it) => it.signal === signal && it[section].includes(id));
+        const isDraining = section === "exporters" && own.every((it) => onlyDrains(wiring.config, it));
+        return {
+          section,
+          signal,
+          id,
+          sources,
+          fromStart,
+          isDraining,
+          states: statesOf(wiring.config, { section, id }),
+        };
       }),
     ),
   );
@@ -58,13 +76,14 @@ function storeOf(config: unknown, id: string): unknown[] {
 export function abandonedState(before: readonly Keeper[], after: readonly Keeper[]): Abandoned[] {
   return before.flatMap((old) =>
     old.states.flatMap(({ what, key }) => {
-      const { section, signal, id } = old;
+      const { section, signal, id, isDraining } = old;
       const heirs = heirsOf(old, before, after);
       const keeping = heirs.filter((it) => it.states.some((one) => one.key === key));
       const moved = old.sources.filter((source) => !keeping.some((it) => it.sources.includes(source)));
       const takers = heirs.filter((it) => keeping.length === 0 || it.sources.some((source) => moved.includes(source)));
       if (takers.length === 0 && (heirs.length > 0 || section === "receivers")) return [];
-      return { section, signal, id, what, hasHeir: heirs.length > 0, rereads: takers.some((it) => it.fromStart) };
+      const rereads = takers.some((it) => it.fromStart);
+      return { section, signal, id, what, hasHeir: heirs.length > 0, rereads, ...(isDraining && { isDraining }) };
     }),
   );
 }
@@ -84,7 +103,9 @@ function heirsOf(
 }
 
 /** The object of "abandons". */
-export function describeAbandoned({ section, id, what, rereads }: Abandoned): string {
+export function describeAbandoned({ section, id, what, rereads, isDraining }: Abandoned): string {
+  if (isDraining) return `the ${what} of exporter ${id}, which has no input; each host waits until it is empty`;
+  if (what === "queue on disk") return `the ${what} of exporter ${id}, which is in use, so its last data is not sent`;
   if (section === "exporters") return `the ${what} of exporter ${id}, so data that is still in it is not sent`;
   return `the ${what} of receiver ${id}, so ${rereads ? "its sources are read again from the beginning" : "data may be skipped or read twice"}`;
 }

@@ -2,7 +2,7 @@
 import { isConnector, pipelinesOf, usedIds, type Pipeline } from "../collector/config.ts";
 import { rowOf, typeOf } from "../collector/id.ts";
 import { bufferMs } from "../collector/steps.ts";
-import { keepersOf, type Keeper } from "../collector/stored-state.ts";
+import { keepersOf, onlyDrains, type Keeper } from "../collector/stored-state.ts";
 import { sharedSourceOf, topicsOf, type Topic } from "../collector/topics.ts";
 import { valueAt } from "../value-at.ts";
 import {
@@ -85,9 +85,11 @@ export type Topology = {
   hasMetrics: boolean;
 };
 
-/** Accepts any value, and ignores what is malformed. */
+/** Accepts any value, and ignores what is malformed. An exporter that only drains is no output, so its heir counts as its rename. */
 export function topologyOf(config: unknown): Topology {
-  const pipelines = pipelinesOf(config).filter(({ signal }) => SIGNALS.some((known) => known === signal));
+  const pipelines = pipelinesOf(config).filter(
+    (it) => SIGNALS.some((known) => known === it.signal) && !onlyDrains(config, it),
+  );
   const pathOf = createPathReader(config, pipelines);
   const used = (section: "receivers" | "exporters") =>
     SIGNALS.flatMap((signal) =>

@@ -3,7 +3,7 @@
  * recommended.
  */
 import { checkControl, type ControlName, type ControlView, retriesRollback } from "../rollout/check-control.ts";
-import { heldBy, isHeld } from "../rollout/holds.ts";
+import { heldBy, protectsQueue, isHeld } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
 
 /** Whether the rollout accepts this control now. */
@@ -76,9 +76,9 @@ function byUrgency(view: ControlView, signs: Signs): ControlName[] {
 /** After evidence against the change, the primary control never spreads it further. */
 function whilePaused({ kind, ending, holds }: ControlView, signs: Signs): ControlName[] {
   if (ending !== null) return ending === "rollback" ? ["resume"] : [];
-  // A resume would give up data that waiting saves.
-  if (holds.data_flow?.flow === "undrained" && heldBy(holds).length === 1) return [];
   if (holds.data_flow?.flow === "service") return ["rollback"];
+  // A resume would give up data that waiting or another commit saves.
+  if (protectsQueue(holds.data_flow?.flow) && heldBy(holds).length === 1) return [];
   if (kind === "catch_up") return ["resume"];
   const isHarmed = holds.no_evidence !== undefined && (signs.failures > 0 || holds.no_evidence.lacks === "attrition");
   if (holds.threshold !== undefined || holds.revoked !== undefined || signs.hasFailedCheck || isHarmed)

@@ -1,4 +1,5 @@
 /** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
+import { HOW_TO_DRAIN } from "../collector/stored-state.ts";
 import { DURING_OUTAGE } from "./explain-outage.ts";
 import { allows, describeHolds, freezeBlockers, holdsAgainst, intentOf, kindOfHold } from "../rollout/blockers.ts";
 import { needsReason, type ControlName } from "../rollout/check-control.ts";
@@ -265,9 +266,9 @@ const QUEUED_DATA: Omit<Explained, "what"> = {
 };
 
 const STRANDED_QUEUE: Omit<Explained, "what"> = {
-  next: { what: "the host gets the offer once its queue drains, however long that takes", atMs: null },
+  next: { what: "the host gets the offer once its queue has no input and is reported as empty", atMs: null },
   waitsFor: "host",
-  todo: "repair the backend, or keep the exporter's ID and storage; once only such hosts are left, the rollout is held, and resume with a reason gives up the data",
+  todo: `${HOW_TO_DRAIN}; once only such hosts are left, the rollout is held, and resume with a reason gives up the data`,
 };
 
 /** The waits that the causes above do not describe in more detail. */

@@ -5,7 +5,8 @@
 import type { Abandoned } from "../collector/stored-state.ts";
 import { siteKey } from "../data-flow/finding.ts";
 import { strandedBy } from "../data-flow/gate/stranded-queues.ts";
-import { exceedsInFlight, hasQueuedData, isStalled, queueState } from "../data-flow/queue.ts";
+import { exceedsInFlight, hasQueuedData, isEmpty, isStalled, queueState } from "../data-flow/queue.ts";
+import { streamKey } from "../data-flow/streams.ts";
 import { sumOf } from "../data-flow/ledger.ts";
 import {
   collectorStartMs,
@@ -46,6 +47,8 @@ export type Restart = {
   /** Both are from the configuration of the collector that was stopped. */
   structure: Structure;
   outputs: readonly Output[];
+  /** The streams of its exporters that had a queue on disk and no input. */
+  draining?: readonly string[];
   /** The stored state that the next collector does not find. */
   abandoned: readonly Abandoned[];
 };
@@ -55,12 +58,14 @@ const GRACE_MS = 10_000;
 /** After an older report, the backend may have recovered in time. */
 const RECENT_MS = 15_000;
 
-/** A collector stops without emptying a queue on disk, so an abandoned one is never known to be empty. */
+/** A collector stops without emptying a queue on disk, so an abandoned one is known to be empty only if it had no input. */
 export function lostQueues(restart: Restart): LostQueue[] {
-  const queued = (restart.before.at(-1)?.exporters ?? []).filter(hasQueuedData);
-  const seen = queued.flatMap((it) => lostQueue(it, restart) ?? []);
+  const exporters = restart.before.at(-1)?.exporters ?? [];
+  const drained = exporters.filter((it) => isDraining(it, restart) && isEmpty(it));
+  const seen = exporters.filter(hasQueuedData).flatMap((it) => lostQueue(it, restart) ?? []);
   const others = strandedBy([restart]).filter(
-    ({ id, signal }) => !seen.some((it) => it.exporter === id && it.signal === signal),
+    ({ id, signal }) =>
+      !find(drained, { id, signal }) && !seen.some((it) => it.exporter === id && it.signal === signal),
   );
   const unknown = { items: null, isCertain: false, isOnDisk: true, isUnmeasured: true } as const;
   return [...seen, ...others.map(({ id, signal }) => ({ exporter: id, signal, ...unknown }))];
@@ -70,13 +75,16 @@ type Named = Pick<ExporterFlow, "id" | "signal">;
 const find = <T extends Named>(all: readonly T[], { id, signal }: Named): T | undefined =>
   all.find((it) => it.id === id && it.signal === signal);
 
+const isDraining = ({ id, signal }: Named, { draining = [] }: Restart): boolean =>
+  draining.includes(streamKey("out", signal, id));
+
 function lostQueue(exporter: ExporterFlow, restart: Restart): LostQueue | undefined {
   const { before, after, outputs } = restart;
   const [last, output] = [before.at(-1), find(outputs, exporter)];
   const isOnDisk = restart.abandoned.some(
     (it) => it.what === "queue on disk" && it.id === exporter.id && it.signal === exporter.signal,
   );
-  if (last === undefined || (output?.isPersistent === true && !isOnDisk)) return undefined;
+  if (last === undefined || ((output?.isPersistent ?? isDraining(exporter, restart)) && !isOnDisk)) return undefined;
   const startMs = collectorStartMs(after);
   const stopMs = restart.stopMs ?? Math.max(last.atMs, startMs - GRACE_MS);
   const wasKilled = startMs - stopMs >= 0.9 * GRACE_MS;

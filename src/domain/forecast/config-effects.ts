@@ -3,7 +3,7 @@
  * comments, so they have the names of components, sources and encodings, hosts and ports, and no other value.
  */
 import { settingAt, usedComponents, wiringOf, type Wiring } from "../collector/config.ts";
-import { abandonedState, describeAbandoned, keepersOf } from "../collector/stored-state.ts";
+import { abandonedState, describeAbandoned, HOW_TO_DRAIN, keepersOf } from "../collector/stored-state.ts";
 import { referencesOf } from "../diagnostics/references.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { listText } from "../plural.ts";
@@ -21,9 +21,8 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
   const found = signals.flatMap((signal) => signalEffects(old, now, signal).map((it) => ({ ...it, signal })));
   const textOf = ({ message }: SignalEffect, of: string): string =>
     typeof message === "string" ? message : message(of);
-  const abandoned = new Set(abandonedState(keepersOf(before), keepersOf(after)).map(describeAbandoned));
   return [
-    ...Array.from(abandoned, (it) => ({ code: "state_abandoned", message: `the change abandons ${it}` })),
+    ...stateEffects(before, after),
     // One line for all signals that have the same effect.
     ...[...Map.groupBy(found, (it) => textOf(it, "")).values()].flatMap((same) => {
       const names = listText([...new Set(same.map(({ signal }) => signal))]);
@@ -31,6 +30,16 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
     }),
     ...lostSources(old, now),
     ...addedReferences(old, now).map((reference) => ({ code: NEW_REFERENCE, message: needText(reference) })),
+  ];
+}
+
+function stateEffects(before: PlainMap, after: PlainMap): ConfigEffect[] {
+  const all = abandonedState(keepersOf(before), keepersOf(after));
+  const messages = new Set(all.map((it) => `the change abandons ${describeAbandoned(it)}`));
+  const isInUse = all.some(({ what, isDraining }) => what === "queue on disk" && !isDraining);
+  return [
+    ...Array.from(messages, (message) => ({ code: "state_abandoned", message })),
+    ...(isInUse ? [{ code: "queue_in_use", message: HOW_TO_DRAIN }] : []),
   ];
 }
 

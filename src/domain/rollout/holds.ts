@@ -23,7 +23,8 @@ export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
 /**
  * Why a rollout has the hold `data_flow`. `loss`: a host was reverted for lost data, and no host has delivered that
  * traffic with the change. `blind`: the change touches an exporter whose counters do not show delivery.
- * `undrained`: the change abandons a queue on disk that still has data. `service`: a host has lost a service.
+ * `service`: a host has lost a service.
+ * `undrained`: the change abandons a queue on disk that may still have data. `queue_in_use`: one that still has an input.
  */
 export type FlowCause =
   | "outage"
@@ -34,13 +35,16 @@ export type FlowCause =
   | "untested"
   | "removal"
   | "undrained"
+  | "queue_in_use"
   | "unanswered"
   | "service"
   | "loss";
-/** These holds come before a host is changed, so `resume` confirms what the change removes, and overrides no check. */
-export const asksToConfirm = (cause: FlowCause | undefined): boolean => cause === "removal" || cause === "undrained";
 /** These holds stay after the revert of their host. */
 export const isForLoss = (cause: FlowCause | undefined): boolean => cause === "loss" || cause === "service";
+/** These holds come before a host is changed, so `resume` confirms what the change removes, and overrides no check. */
+export const asksToConfirm = (cause: FlowCause | undefined): boolean => cause === "removal" || protectsQueue(cause);
+export const protectsQueue = (cause: FlowCause | undefined): boolean =>
+  cause === "undrained" || cause === "queue_in_use";
 /** Who did something, when and why. */
 export type Attribution = { at: string; by: string; reason: string };
 

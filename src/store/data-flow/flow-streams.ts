@@ -13,7 +13,7 @@ import type { RolloutRow } from "../rollout/rollouts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import { readFlowChanges, type ConfigPair } from "./flow-changes.ts";
 import { exemptionsOf } from "../../domain/data-flow/gate/await-queue.ts";
-import { strandedBy } from "../../domain/data-flow/gate/stranded-queues.ts";
+import { queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
 
 type Gated = RolloutName & { policy: Pick<RolloutRow["policy"], "dataFlow">; isRevert?: boolean };
 
@@ -38,19 +38,24 @@ export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
     [row.fleet, row.n, hasStreams(row)],
   );
   if (rowCount === 1) return;
-  const { rows: pairs } = await db.query<ConfigPair>(
-    `select encode(before, 'hex') as before, encode(after, 'hex') as after, "keepsVersion"
+  const { rows: pairs } = await db.query<ConfigPair & { running: string | null }>(
+    `select encode(before, 'hex') as before, encode(after, 'hex') as after, "keepsVersion", encode(running, 'hex') as running
        from (select coalesce(t.back_config_hash, t.from_config_hash, c.remote_config_hash) as before,
-                 coalesce(t.to_config_hash, c.remote_config_hash) as after, t.to_version is null as "keepsVersion", count(*) as hosts
-               from targets t join agents c on c.uid = t.host where t.fleet = $1 and t.n = $2 group by 1, 2, 3) p
+                 coalesce(t.to_config_hash, c.remote_config_hash) as after, t.to_version is null as "keepsVersion",
+                 coalesce(t.from_config_hash, c.remote_config_hash) as running, count(*) as hosts
+               from targets t join agents c on c.uid = t.host where t.fleet = $1 and t.n = $2 group by 1, 2, 3, 4) p
       order by row_number() over (partition by (select length(body) / 64 from configs where hash = p.after) order by hosts desc),
         hosts desc limit $3`,
     [row.fleet, row.n, MAX_CONFIGS],
   );
-  const changes = await readFlowChanges(db, pairs);
+  // A host that runs a superseded change has the queues of that change.
+  const both = await readFlowChanges(db, [...pairs, ...pairs.map((it) => ({ ...it, before: it.running }))]);
+  const [changes, restarts] = [both.slice(0, pairs.length), both.slice(pairs.length)];
   const { redirected, persistent } = exemptionsOf(changes);
   const flushMs = Math.max(0, ...changes.flatMap((it) => it.outputs).map(({ after }) => after?.flushMs ?? 0));
-  const stranded = strandedBy(changes);
+  const stranded = queuesOf(
+    restarts.map(({ abandoned = [] }, at) => ({ abandoned, config: pairs[at]?.running ?? "" })),
+  );
   await db.query(
     `with exempt as (insert into queue_exemptions (fleet, n, redirected, persistent, stranded, flush_ms)
          values ($1, $2, $4, $5, nullif($6::jsonb, '[]'), $7) on conflict do nothing)

@@ -1,6 +1,7 @@
 /** Records what the restarts for offers have lost from the exporters' queues, and reads it for rollouts and hosts. */
 import { hash } from "node:crypto";
 import { abandonedState, keepersOf, type Keeper } from "../../domain/collector/stored-state.ts";
+import { drainingIn } from "../../domain/data-flow/gate/flow-change.ts";
 import { collectorStartMs, type FlowSample } from "../../domain/data-flow/summary.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
@@ -55,6 +56,7 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
       stopMs: offer.stopMs,
       structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
       outputs,
+      draining: drainingIn(keepers),
       abandoned: abandonedState(keepers, next),
     }).map((it) => ({
       ...it,

@@ -5,10 +5,11 @@ import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 
-/** SQL for the `Stranding` of this target of rollout `$1/$2`, whose collector is `c`. Null without a report or such a queue. */
-export const strandingOf = (target: string): string => `(select (select jsonb_build_object('report', report,
-      'atMs', ${msOf("at")}, 'wasQueued', queued_at is not null, 'stalledAgoMs', extract(epoch from at - stalled_at) * 1000,
-      'rollouts', m.rollouts) from flow_hosts where host = c.uid)
+/** SQL for the `Stranding` of this target of rollout `$1/$2`, whose collector is `c`. Null without such a queue. */
+export const strandingOf = (target: string): string => `(select jsonb_build_object('rollouts', m.rollouts,
+      'config', encode(c.remote_config_hash, 'hex'),
+      'latest', (select jsonb_build_object('report', report, 'atMs', ${msOf("at")}) from flow_hosts fh
+        where host = c.uid and not exists (select from attempts where host = c.uid and offered_at > fh.at)))
   from (select jsonb_agg(jsonb_build_object('queues', q.stranded, 'gate', r.policy->'dataFlow',
           'resumed', r.accepted_drops || (select accepted_drops from rollouts where fleet = $1 and n = $2))) as rollouts
       from queue_exemptions q join rollouts r using (fleet, n) where q.fleet = $1 and q.stranded is not null

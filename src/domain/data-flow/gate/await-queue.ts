@@ -30,7 +30,10 @@ export function exemptionsOf(changes: readonly FlowChange[]): Exemptions {
   const streams = [...Map.groupBy(outputs, ({ signal, before }) => streamKey("out", signal, before?.id ?? ""))];
   return {
     redirected: streams.flatMap(([key, all]) => (all.some((it) => it.isChanged) ? key : [])),
-    persistent: streams.flatMap(([key, all]) => (all.every((it) => it.before?.isPersistent === true) ? key : [])),
+    persistent: [
+      ...streams.flatMap(([key, all]) => (all.every((it) => it.before?.isPersistent === true) ? key : [])),
+      ...new Set(changes.flatMap((it) => it.draining ?? [])),
+    ],
   };
 }
 

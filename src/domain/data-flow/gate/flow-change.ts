@@ -1,8 +1,9 @@
 /** What a change does to each receiver and exporter, according to the two configurations. Stored as JSON, without settings. */
-import { abandonedState, type Abandoned } from "../../collector/stored-state.ts";
+import { abandonedState, type Abandoned, type Keeper } from "../../collector/stored-state.ts";
 import { isStillRead } from "../../collector/topics.ts";
 import { typeOf } from "../components.ts";
-import type { Signal } from "../summary.ts";
+import { streamKey } from "../streams.ts";
+import { SIGNALS, type Signal } from "../summary.ts";
 import type { Input, Output, Topology } from "../topology.ts";
 import { isLocalExporter } from "../components.ts";
 
@@ -22,8 +23,8 @@ export type Pair<T> = {
   selectsOtherwise?: boolean;
   /** The change edits any setting of the component, or anything in its pipelines. */
   isTouched?: boolean;
-  /** No receiver reads one of its topics any more. */
-  leavesTopic?: true;
+  /** No receiver reads one of its topics any more. The value is the share by which the number of its topics falls. */
+  leavesTopics?: number;
 };
 /** An exporter's data reaches this receiver of another host. */
 export type Link = { signal: Signal; exporter: string; receiver: string };
@@ -38,6 +39,8 @@ export type FlowChange = {
   /** The processors that both configurations have with the same settings. */
   sameProcessors?: string[];
   abandoned?: Abandoned[];
+  /** The streams of the exporters that only sent the rest of their queues before the change. */
+  draining?: string[];
   /** The hosts that get the touched data, and the exporters whose new topic loses a reader. Set on a few hosts of a wave. */
   next?: NextHost[];
   unread?: Omit<Link, "receiver">[];
@@ -57,21 +60,31 @@ export const UNKNOWN_CHANGE: FlowChange = { inputs: [], outputs: [], turnsMetric
  */
 export function changeBetween(before: Topology | undefined, after: Topology, keepsVersion: boolean): FlowChange {
   const { inputs, outputs, processors } = before ?? after;
-  const left = (before?.topics ?? []).filter((it) => !isStillRead(it, after.topics));
   return {
-    inputs: pair(inputs, after.inputs).map((it) =>
-      left.some(({ id, signal }) => id === it.before?.id && signal === it.signal) ? { ...it, leavesTopic: true } : it,
-    ),
+    inputs: pair(inputs, after.inputs).map((it) => withLeftTopics(it, before?.topics ?? [], after.topics)),
     outputs: pair(outputs, after.outputs),
     sampled: after.processors.flatMap(({ id, kept }) => (kept === undefined ? [] : { id, kept })),
     sameProcessors: after.processors.flatMap(({ id, settings }) =>
       processors.some((it) => it.id === id && it.settings === settings) ? id : [],
     ),
     abandoned: abandonedState(before?.keepers ?? [], after.keepers),
+    draining: drainingIn(before?.keepers ?? []),
     turnsMetricsOff: !after.hasMetrics && before?.hasMetrics !== false,
     isComplete: keepsVersion && before !== undefined,
   };
 }
+
+function withLeftTopics(input: Pair<Input>, before: Topology["topics"], after: Topology["topics"]): Pair<Input> {
+  const old = before.filter(({ id, signal }) => id === input.before?.id && signal === input.signal);
+  const left = old.filter((it) => !isStillRead(it, after));
+  const added = after.filter((it) => it.signal === input.signal && !isStillRead(it, before));
+  return left.length === 0 ? input : { ...input, leavesTopics: Math.max(0, left.length - added.length) / old.length };
+}
+
+export const drainingIn = (keepers: readonly Keeper[]): string[] =>
+  SIGNALS.flatMap((signal) =>
+    keepers.flatMap((it) => (it.isDraining && it.signal === signal ? streamKey("out", signal, it.id) : [])),
+  );
 
 type Comparable = Pick<Input, "id" | "signal" | "connection" | "steps"> & Partial<Pick<Output, "selection" | "blind">>;
 
@@ -141,8 +154,8 @@ export const exportersFedBy = ({ outputs }: FlowChange, signal: Signal, id: stri
   );
 
 /** A change with the same configuration before and after, as on a comparison host. */
-export function withoutChange({ inputs, outputs }: FlowChange, side: "before" | "after"): FlowChange {
+export function withoutChange({ inputs, outputs, draining = [] }: FlowChange, side: "before" | "after"): FlowChange {
   const same = <T>(pairs: readonly Pair<T>[]): Pair<T>[] =>
     pairs.flatMap(({ signal, [side]: it }) => (it === null ? [] : { signal, before: it, after: it, isChanged: false }));
-  return { inputs: same(inputs), outputs: same(outputs), turnsMetricsOff: false };
+  return { inputs: same(inputs), outputs: same(outputs), draining, turnsMetricsOff: false };
 }

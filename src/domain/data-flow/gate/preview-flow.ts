@@ -6,6 +6,7 @@ import { BLIND_CHANGE } from "./flow-check.ts";
 import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { removalOf, routesOf } from "./routes.ts";
 import { totalsOf } from "../ledger.ts";
+import { streamKey } from "../streams.ts";
 import { mayMissNewFiles } from "../rules/line-count.ts";
 
 /** `checked` is the number of targets examined, and `hosts` is how many of them have the warning. */
@@ -17,7 +18,10 @@ export function flowWarnings(baseline: Baseline | undefined, change: FlowChange,
     ...(baseline?.signals ?? []).flatMap((it) => removalsOf(it, change)),
     ...(baseline?.signals ?? []).flatMap(({ signal, exporters }) =>
       exporters.flatMap(({ id, wasFailing, fill }) =>
-        wasFailing && fill !== null && pairOf(change.outputs, signal, id)?.before?.isPersistent !== true
+        wasFailing &&
+        fill !== null &&
+        pairOf(change.outputs, signal, id)?.before?.isPersistent !== true &&
+        !change.draining?.includes(streamKey("out", signal, id))
           ? `${id} is failing to deliver ${signal}; a restart loses what its queue has in memory`
           : [],
       ),

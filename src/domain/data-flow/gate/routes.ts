@@ -1,5 +1,6 @@
 /** Maps each exporter of the baseline to its successors after the change, with what they are expected to deliver. */
 import { whyBlind } from "../components.ts";
+import { streamKey } from "../streams.ts";
 import type { Signal } from "../summary.ts";
 import type { Output } from "../topology.ts";
 import type { ExporterBaseline, SignalBaseline } from "./baseline.ts";
@@ -81,7 +82,8 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
     isChanged: false,
     ...settingsOf(ids, of.signal, change),
   });
-  const kept = of.exporters.map((before): Route => {
+  const fed = of.exporters.filter(({ id }) => !change.draining?.includes(streamKey("out", of.signal, id)));
+  const kept = fed.map((before): Route => {
     const pair = pairOf(change.outputs, of.signal, before.id);
     if (pair?.before != null) {
       const ids = successorsOf(change, pair).map(({ id }) => id);

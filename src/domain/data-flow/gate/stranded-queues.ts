@@ -1,10 +1,13 @@
-/** A host drains a queue on disk before a change abandons it, with or without the gate, unless a user gives the data up. */
-import type { Abandoned } from "../../collector/stored-state.ts";
+/**
+ * A collector that stops flushes its last data into a queue on disk, and does not send it. So a change may abandon only
+ * a queue that has no input and is empty, with or without the gate, unless a user gives the data up.
+ */
+import { HOW_TO_DRAIN, type Abandoned } from "../../collector/stored-state.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import { listText } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
-import { hasQueuedData, isEmpty } from "../queue.ts";
-import { FLOW_TIMING, SIGNALS, type ExporterFlow, type Signal } from "../summary.ts";
+import { queueState } from "../queue.ts";
+import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
 import { decodeReport } from "../wire.ts";
 import { largest, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 
@@ -18,63 +21,73 @@ export function strandedBy(changes: readonly { abandoned?: readonly Abandoned[] 
   );
 }
 
-/** What a host's next offer abandons. */
-export type Stranding = {
-  /** The host's last report, encoded. */
-  report: string;
-  atMs: number;
-  /** Its last figures had queued data. */
-  wasQueued: boolean;
-  /** How long before the report it stalled. */
-  stalledAgoMs: number | null;
-  /** The rollout, or those that the host has missed. `resumed`: what `resume` has allowed outside of `gate`. */
-  rollouts: { queues: Stranded[]; gate: FlowPolicy | null; resumed: Allowance[] }[];
-};
+/** `kept`: the change of this configuration does not abandon the queue. */
+type Use = "fed" | "draining" | "kept";
+/** Stored as JSON. `uses` is by the hash of the configuration that a host runs, for some of the hosts. */
+export type StrandedQueue = Stranded & { uses?: Record<string, Use> };
 
-const isSame = (a: Stranded, b: Stranded): boolean => a.signal === b.signal && a.id === b.id;
-
-const unconfirmedOf = ({ rollouts }: Stranding): Stranded[] =>
-  rollouts.flatMap(({ queues, gate, resumed }) => {
-    const granted = { ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] };
-    return queues.filter(({ signal, id }) => !mayStrand(granted, signal, id));
+export const queuesOf = (changes: readonly { config: string; abandoned: readonly Abandoned[] }[]): StrandedQueue[] =>
+  strandedBy(changes).map((queue) => {
+    const uses = Array.from(
+      Map.groupBy(changes, (it) => it.config),
+      ([config, same]): [string, Use] => {
+        const own = same.flatMap((it) => it.abandoned).find((it) => it.what === "queue on disk" && isSame(it, queue));
+        return [config, own === undefined ? "kept" : own.isDraining ? "draining" : "fed"];
+      },
+    );
+    return { ...queue, uses: Object.fromEntries(uses) };
   });
 
-/** For this long after an outage, a short queue may be requests that wait for their retry, which a stop does not send. */
-const RETRYING_MS = 600_000;
-
-/** The queues that must drain first, however old the report is. */
-export function undrainedOf(host: Stranding | null): Stranded[] {
-  if (host === null) return [];
-  const report = decodeReport(host.report);
-  const isRecovering = (host.stalledAgoMs ?? Infinity) < RETRYING_MS;
-  const waits = (it: ExporterFlow): boolean =>
-    isRecovering || it.error !== undefined ? !isEmpty(it) : hasQueuedData(it);
-  return unconfirmedOf(host).filter((queue) =>
-    report === undefined || "unavailable" in report
-      ? host.wasQueued
-      : report.exporters.some((it) => isSame(it, queue) && waits(it)),
-  );
+/** A configuration that was not read is taken to be like most that abandon the queue. */
+function useOf({ uses = {} }: StrandedQueue, config: string | null): Use {
+  const { fed = [], draining = [] } = Object.groupBy(Object.values(uses), (it) => it);
+  return uses[config ?? ""] ?? (draining.length > fed.length ? "draining" : "fed");
 }
 
-/**
- * An outage may have begun since the report, or late in a long window, where its queue looks like requests in flight.
- * An updater that has stopped reporting is not waited for.
- */
-export function needsFreshReport(host: Stranding | null, nowMs: number): boolean {
-  if (host === null || nowMs - host.atMs > FLOW_TIMING.staleAfterMs) return false;
-  const report = decodeReport(host.report);
-  if (report === undefined || "unavailable" in report) return false;
-  return unconfirmedOf(host).some((queue) => {
-    const hasData = report.exporters.some((it) => isSame(it, queue) && !isEmpty(it));
-    return Math.max(nowMs - host.atMs, hasData ? report.windowMs : 0) > FLOW_TIMING.inFlightMs;
+/** What a host's next offer abandons. */
+export type Stranding = {
+  config: string | null;
+  /** The host's last report, encoded. Null if it has sent none since its last offer. */
+  latest: { report: string; atMs: number } | null;
+  /** The rollout, or those that the host has missed. `resumed`: what `resume` has allowed outside of `gate`. */
+  rollouts: { queues: StrandedQueue[]; gate: FlowPolicy | null; resumed: Allowance[] }[];
+};
+
+const isSame = (a: Pick<Abandoned, "signal" | "id">, b: Stranded): boolean => a.signal === b.signal && a.id === b.id;
+
+const unconfirmedOf = ({ rollouts, config }: Stranding): StrandedQueue[] =>
+  rollouts.flatMap(({ queues, gate, resumed }) => {
+    const granted = { ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] };
+    return queues.filter((it) => useOf(it, config) !== "kept" && !mayStrand(granted, it.signal, it.id));
   });
+
+/** `isFed`: waiting does not help. */
+export type Undrained = Stranded & { isFed: boolean };
+
+/** The queues that keep the host from its offer. A collector lists a queue from its start. */
+export function undrainedOf(host: Stranding | null): Undrained[] {
+  if (host === null) return [];
+  const report = decodeReport(host.latest?.report ?? "");
+  const exporters = report === undefined || "unavailable" in report ? undefined : report.exporters;
+  return unconfirmedOf(host).flatMap((queue) => {
+    const isFed = useOf(queue, host.config) === "fed";
+    const mayHaveData = exporters?.some((it) => isSame(it, queue) && queueState(it) !== "idle") ?? true;
+    return isFed || mayHaveData ? { signal: queue.signal, id: queue.id, isFed } : [];
+  });
+}
+
+/** An older report may be that of the collector which still fed the queue. An updater that has stopped is not waited for. */
+export function needsFreshReport(host: Stranding | null, nowMs: number): boolean {
+  if (host?.latest == null || unconfirmedOf(host).length === 0) return false;
+  const ageMs = nowMs - host.latest.atMs;
+  return ageMs > FLOW_TIMING.inFlightMs && ageMs <= FLOW_TIMING.staleAfterMs;
 }
 
 /** A connected host that the wave still waits for, with the queues that it must drain. */
-export type OpenHost = { name: string; queues: Stranded[] };
+export type OpenHost = { name: string; queues: Undrained[] };
 
 /** Queues hold the rollout only if no host can proceed. */
-const holding = (hosts: readonly OpenHost[]): Stranded[] =>
+const holding = (hosts: readonly OpenHost[]): Undrained[] =>
   hosts.some((it) => it.queues.length === 0) ? [] : hosts.flatMap((it) => it.queues);
 
 /** What `resume` grants. */
@@ -87,12 +100,15 @@ export function decideOnQueues(hosts: readonly OpenHost[], gate: GateVerdict, no
   if (queues.length === 0 || (gate.is === "hold" && gate.flow !== "removal")) return gate;
   const [name = ""] = hosts.map((it) => it.name).toSorted();
   const ids = listText([...new Set(queues.map((it) => it.id))].toSorted());
-  const own = `the change abandons the queue on disk of ${ids}, which still has data; ${printableName(name)} waits until it has drained, unless resume confirms the loss`;
+  const isFed = queues.some((it) => it.isFed);
+  const own = isFed
+    ? `the change abandons the queue on disk of ${ids} while it is in use; ${HOW_TO_DRAIN}; resume gives up the data that is in the queue at the restart`
+    : `the change abandons the queue on disk of ${ids}; ${printableName(name)} waits until its updater reports the queue as empty, unless resume confirms the loss`;
   const reason = gate.is === "hold" ? `${gate.reason}; ${own}` : own;
   // Reports do not wake a rollout.
   return {
     is: "hold",
-    flow: gate.is === "hold" ? "removal" : "undrained",
+    flow: gate.is === "hold" ? "removal" : isFed ? "queue_in_use" : "undrained",
     reason,
     untilMs: nowMs + FLOW_TIMING.inFlightMs,
   };

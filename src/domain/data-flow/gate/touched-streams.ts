@@ -13,6 +13,7 @@ import {
   type FlowPolicy,
   cutAllowance,
   mayCutOff,
+  measuredDrop,
 } from "./flow-policy.ts";
 import type { Scene } from "../rules/scene.ts";
 import { acceptedOn, allowedDrop, keptShare, removalOf } from "./routes.ts";
@@ -80,10 +81,13 @@ function touchedStreams(change: FlowChange): TouchedStream[] {
 function ofInput(pair: Pair<Input>, change: FlowChange): TouchedStream {
   const [{ signal }, { id = "", isBound = false }] = [pair, pair.before ?? pair.after ?? {}];
   const stream = { key: streamKey("in", signal, id), side: "in", signal, id, isBound } as const;
-  // The unchanged hosts of a group take a topic over, so no canary shows its loss.
-  if (replacementsOf(change, pair).length > 0)
-    return pair.leavesTopic ? { ...stream, removal: { what: "topic", drop: ALMOST_ALL, exporters: [] } } : stream;
-  return { ...stream, removal: { what: "receiver", drop: 1, exporters: exportersFedBy(change, signal, id) } };
+  if (replacementsOf(change, pair).length === 0)
+    return { ...stream, removal: { what: "receiver", drop: 1, exporters: exportersFedBy(change, signal, id) } };
+  if (pair.leavesTopics === undefined) return stream;
+  // The unchanged hosts of a group take a topic over, so no canary shows its loss. No counter has a topic's share, so
+  // topics count as equal, and a larger drop is held with its measured amount.
+  const drop = Math.min(ALMOST_ALL, measuredDrop(1 - pair.leavesTopics, 1));
+  return { ...stream, removal: { what: "topic", drop, exporters: [] } };
 }
 
 /** A receiver that is removed without a replacement has a removal of its own. */

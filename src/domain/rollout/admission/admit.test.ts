@@ -35,20 +35,21 @@ const host: HostReadiness = {
   stranding: null,
 };
 const stranding: Stranding = {
-  report: encodeReport({
-    run: "a",
-    uptimeMs: 5_000,
-    windowMs: 5_000,
-    memoryBytes: null,
-    restarts: 0,
-    receivers: [],
-    processors: [],
-    exporters: [],
-  }),
-  atMs: NOW - 30_000,
-  wasQueued: false,
-  stalledAgoMs: null,
-  rollouts: [{ queues: [{ signal: "logs", id: "otlp" }], gate: null, resumed: [] }],
+  config: "a",
+  latest: {
+    report: encodeReport({
+      run: "a",
+      uptimeMs: 5_000,
+      windowMs: 5_000,
+      memoryBytes: null,
+      restarts: 0,
+      receivers: [],
+      processors: [],
+      exporters: [],
+    }),
+    atMs: NOW - 30_000,
+  },
+  rollouts: [{ queues: [{ signal: "logs", id: "otlp", uses: { a: "draining" } }], gate: null, resumed: [] }],
 };
 const queue: QueueFacts = {
   slots: { cap: 2, inFlight: 1, trials: 0 },
@@ -89,7 +90,7 @@ const CAUSES: Record<WaitCode, Partial<AdmissionFacts>> = {
   last_delivering: { host: { ...host, host: "a" }, queue: { ...queue, kept: ["a"] } },
   updater_start: { host: { ...host, isAdopted: true, needsUpdater: true, isUpdaterConnected: false } },
   baseline: { host: { ...host, flow: unmeasured } },
-  stranded_queue: { host: { ...host, stranding: { ...stranding, report: "", wasQueued: true } } },
+  stranded_queue: { host: { ...host, stranding: { ...stranding, latest: null } } },
   queued_data: { host: { ...host, backlog: { streams: ["out logs otlp"], untilMs: NOW + 1 } } },
   newer_wave: { queue: { ...queue, returningWave: 1 } },
   failure_domain: { queue: { ...queue, busyDomains: ["a", "b"] } },

@@ -194,7 +194,7 @@ export const WAITS = {
     ),
   },
   stranded_queue: {
-    message: "the change abandons an exporter's queue on disk, which still has data",
+    message: "the change abandons an exporter's queue on disk, which is in use or may still have data",
     applies: queued(
       (it) => isChecked(it) && undrainedOf(it.host.stranding).length > 0 && queueDueMs({ untilMs: Infinity }, it.nowMs),
     ),
