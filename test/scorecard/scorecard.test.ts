@@ -86,6 +86,14 @@ describe("the pipelines set", () => {
     expect(outcomes).toEqual(Array.from({ length: 6 }, () => "passed"));
   });
 
+  test.each(["attribute-delete", "series-collide"])(
+    "counts the collisions of %s once its risk is confirmed",
+    (name) => {
+      const expected = [{ exporter: "prometheus_remote_write", mergeSeries: true }];
+      expect(replay({ ...named(name), dataFlow: { expected } }).rule).toBe("component_complains.sum");
+    },
+  );
+
   test("stops the same changes without a bake", () => {
     const harmful = RECORDINGS.pipelines.filter(({ harm }) => harm !== "none");
     const missed = harmful.filter((it) => !replay({ ...it, bakeMs: 0 }).isStopped);

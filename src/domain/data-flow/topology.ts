@@ -1,6 +1,7 @@
 /** The inputs and outputs of a collector's configuration, and the paths between them. */
 import { isConnector, pipelinesOf, usedIds, type Pipeline } from "../collector/config.ts";
 import { rowOf, typeOf } from "../collector/id.ts";
+import { seriesRoutesOf, type SeriesRoute } from "../collector/merged-series.ts";
 import { bufferMs } from "../collector/steps.ts";
 import { keepersOf, onlyDrains, type Keeper } from "../collector/stored-state.ts";
 import { sharedSourceOf, topicsOf, type Topic } from "../collector/topics.ts";
@@ -80,6 +81,7 @@ export type Topology = {
   outputs: Output[];
   processors: Processor[];
   keepers: Keeper[];
+  series: SeriesRoute[];
   /** By the receiver that reads each. */
   topics: (Topic & { id: string })[];
   hasMetrics: boolean;
@@ -138,6 +140,7 @@ export function topologyOf(config: unknown): Topology {
       topicsOf("receivers", id, settings).flatMap((it) => (it.signal === signal ? { ...it, id } : [])),
     ),
     keepers: keepersOf(config),
+    series: seriesRoutesOf(config),
     hasMetrics: !disablesMetrics(config),
   };
 }

@@ -3,6 +3,7 @@
  * comments, so they have the names of components, sources and encodings, hosts and ports, and no other value.
  */
 import { settingAt, usedComponents, wiringOf, type Wiring } from "../collector/config.ts";
+import { describeMerged, mergedSeries, seriesRoutesOf } from "../collector/merged-series.ts";
 import { abandonedState, describeAbandoned, HOW_TO_DRAIN, keepersOf } from "../collector/stored-state.ts";
 import { referencesOf } from "../diagnostics/references.ts";
 import type { PlainMap } from "../gitops/parse/plain-json.ts";
@@ -23,6 +24,10 @@ export function configEffects(before: PlainMap, after: PlainMap): ConfigEffect[]
     typeof message === "string" ? message : message(of);
   return [
     ...stateEffects(before, after),
+    ...mergedSeries(seriesRoutesOf(before), seriesRoutesOf(after)).map((it) => ({
+      code: "series_merged",
+      message: `the change ${describeMerged(it)}`,
+    })),
     // One line for all signals that have the same effect.
     ...[...Map.groupBy(found, (it) => textOf(it, "")).values()].flatMap((same) => {
       const names = listText([...new Set(same.map(({ signal }) => signal))]);

@@ -110,6 +110,7 @@ function compareDeclaration({
   drop,
   growth,
   abandonState,
+  mergeSeries,
   forecast,
 }: Declaration): GateChange[] {
   const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? `service ${service ?? ""}`];
@@ -118,6 +119,7 @@ function compareDeclaration({
       drop && `a drop of ${drop}`,
       growth && `growth of ${growth}`,
       abandonState && "abandoning stored state",
+      mergeSeries && "merging series",
     ]
       .filter(Boolean)
       .join(" and ");

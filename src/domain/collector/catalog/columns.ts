@@ -27,7 +27,19 @@ export type Common = {
   topicsOn?: [setting: string, otherwise: string];
   /** What it does when a reload clears its memory. `warmsUp` implies a default. */
   reloadCost?: string;
+  /** How its settings say what it does to the attributes of metrics. */
+  edits?: EditDialect;
 };
+
+export type EditDialect =
+  | "pointActions"
+  | "resourceActions"
+  | "statements"
+  | "allowList"
+  | "operations"
+  | "labels"
+  | "detectsHost"
+  | "detectsPod";
 
 /** One kind of thing that a receiver reads. */
 export type Source = {

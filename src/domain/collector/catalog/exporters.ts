@@ -43,8 +43,9 @@ export const exporters: Rows<Exporter> = {
   },
   otlp_http: { sendsTo: "url", retries: true, queues: true, logsRejections: true, renamed: "0.144.0" },
   parquet: { removed: ["0.87.0"] },
-  prometheus: { sendsTo: "url", blind: ["isScraped"], listens: { endpoint: tcp() } },
+  prometheus: { edits: "labels", sendsTo: "url", blind: ["isScraped"], listens: { endpoint: tcp() } },
   prometheus_remote_write: {
+    edits: "labels",
     sendsTo: "url",
     retries: true,
     blind: ["dropsDeltas", "writeAheadLog"],

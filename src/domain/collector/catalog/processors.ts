@@ -1,7 +1,7 @@
 import type { Rows, Step } from "./columns.ts";
 
 export const processors: Rows<Step> = {
-  attributes: { test: "runs", takesPlaceholders: true },
+  attributes: { edits: "pointActions", test: "runs", takesPlaceholders: true },
   batch: { test: "runs", buffer: { ms: 200, setBy: "timeout" }, batchesBy: "metadata_keys" },
   cumulative_to_delta: {
     test: "runs",
@@ -34,6 +34,7 @@ export const processors: Rows<Step> = {
     buffer: { ms: 60_000, setBy: "interval" },
   },
   k8s_attributes: {
+    edits: "detectsPod",
     test: "stubbed",
     reloadCost: "can pass data on without its attributes, until it has listed the pods",
     renamed: "0.146.0",
@@ -48,7 +49,7 @@ export const processors: Rows<Step> = {
     reloadCost: "can give each series a new start time, and lose its first point",
     renamed: "0.148.0",
   },
-  metrics_transform: { test: "runs", takesPlaceholders: true, renamed: "0.152.0" },
+  metrics_transform: { edits: "operations", test: "runs", takesPlaceholders: true, renamed: "0.152.0" },
   metricsgeneration: { test: "runs" },
   probabilistic_sampler: { test: "runs", selects: "bySampling", traps: ["samplerWithoutId"] },
   // It keeps the headers of a request that is alone in its batch, so running it would pass a test that hosts fail.
@@ -58,11 +59,11 @@ export const processors: Rows<Step> = {
     batchesBy: "batch.partition.metadata_keys",
   },
   queued_retry: { removed: ["0.51.0", "set sending_queue and retry_on_failure on the exporters"] },
-  redaction: { test: "runs", readsResource: true },
+  redaction: { edits: "allowList", test: "runs", readsResource: true },
   remoteobserver: { removed: ["0.136.0", "use the remotetap processor"] },
   remotetap: { test: "needsHost", exposes: "a live copy of the telemetry" },
-  resource: { test: "runs", takesPlaceholders: true, readsResource: true },
-  resource_detection: { test: "stubbed", renamed: "0.153.0" },
+  resource: { edits: "resourceActions", test: "runs", takesPlaceholders: true, readsResource: true },
+  resource_detection: { edits: "detectsHost", test: "stubbed", renamed: "0.153.0" },
   routing: { removed: ["0.120.1", "use the routing connector"] },
   schema: { test: "needsHost" },
   servicegraph: { removed: ["0.94.0", "use the servicegraph connector"] },
@@ -76,6 +77,11 @@ export const processors: Rows<Step> = {
     selects: "bySampling",
     readsResource: true,
   },
-  transform: { test: "runs", takesPlaceholders: true, traps: ["failingParser", "serviceNameRemoved"] },
+  transform: {
+    edits: "statements",
+    test: "runs",
+    takesPlaceholders: true,
+    traps: ["failingParser", "serviceNameRemoved"],
+  },
   unroll: { test: "runs" },
 };

@@ -1,4 +1,5 @@
 /** Which hosts test a change, and which one keeps the old state until that has happened. */
+import { describeMerged } from "../../collector/merged-series.ts";
 import { describeAbandoned } from "../../collector/stored-state.ts";
 import { FLOW_TIMING } from "../summary.ts";
 import { printableName } from "../../explain/describe-headline.ts";
@@ -95,9 +96,14 @@ function pendingState({ side, signal, id, abandons }: StreamState, policy: FlowP
   return isConfirmed ? [] : [{ of: side === "in" ? "offsets" : "queue", signal, component: id, drop: 1 }];
 }
 
-/** The removals of streams with traffic, and of stored state, that wait for a confirmation. */
+const pendingMerge = ({ signal, id, merges, hosts }: StreamState, policy: FlowPolicy): Allowance[] =>
+  merges === undefined || hosts === 0 || allowanceFor(policy, "series", signal, [id]) > 0
+    ? []
+    : [{ of: "series", signal, component: id, drop: 1 }];
+
+/** The removals of streams with traffic, of stored state and of what tells series apart, that wait for a confirmation. */
 export const pendingRemovals = (streams: readonly StreamState[], policy: FlowPolicy): Allowance[] =>
-  streams.flatMap((it) => [...pendingRemoval(it, policy), ...pendingState(it, policy)]);
+  streams.flatMap((it) => [...pendingRemoval(it, policy), ...pendingState(it, policy), ...pendingMerge(it, policy)]);
 
 /** No host is changed before a user has confirmed what the change removes. */
 export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPolicy): GateVerdict {
@@ -106,6 +112,7 @@ export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPo
   const effects = new Set([
     ...(removed.length === 0 ? [] : [describeRemovals(removed)]),
     ...abandoning.flatMap(({ abandons }) => (abandons === undefined ? [] : `abandons ${describeAbandoned(abandons)}`)),
+    ...streams.flatMap((it) => (it.merges && pendingMerge(it, policy).length > 0 ? describeMerged(it.merges) : [])),
   ]);
   if (effects.size === 0) return { is: "pass" };
   const reason = `the change ${[...effects].join(", and ")}; resume confirms that`;

@@ -1,4 +1,5 @@
 /** What a change does to each receiver and exporter, according to the two configurations. Stored as JSON, without settings. */
+import { mergedSeries, type Merged } from "../../collector/merged-series.ts";
 import { abandonedState, type Abandoned, type Keeper } from "../../collector/stored-state.ts";
 import { isStillRead } from "../../collector/topics.ts";
 import { typeOf } from "../components.ts";
@@ -41,6 +42,7 @@ export type FlowChange = {
   abandoned?: Abandoned[];
   /** The streams of the exporters that only sent the rest of their queues before the change. */
   draining?: string[];
+  merged?: Merged[];
   /** The hosts that get the touched data, and the exporters whose new topic loses a reader. Set on a few hosts of a wave. */
   next?: NextHost[];
   unread?: Omit<Link, "receiver">[];
@@ -68,6 +70,7 @@ export function changeBetween(before: Topology | undefined, after: Topology, kee
       processors.some((it) => it.id === id && it.settings === settings) ? id : [],
     ),
     abandoned: abandonedState(before?.keepers ?? [], after.keepers),
+    merged: mergedSeries(before?.series ?? [], after.series),
     draining: drainingIn(before?.keepers ?? []),
     turnsMetricsOff: !after.hasMetrics && before?.hasMetrics !== false,
     isComplete: keepsVersion && before !== undefined,

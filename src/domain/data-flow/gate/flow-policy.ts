@@ -35,7 +35,7 @@ export type Allowance = {
    * forecast. `senders`: the port `component` may be closed to its senders. `queue` and `offsets`: an exporter or a
    * receiver may abandon its stored state. `complaints`: the component's warnings and errors are accepted.
    * `next_fleet`: so is trouble in the fleet that gets the exporter's data. `service`: the service `component` may lose
-   * that much. With 1, it may also lose its name.
+   * that much. With 1, it may also lose its name. `series`: an exporter's series may merge.
    */
   of:
     | "delivery"
@@ -47,6 +47,7 @@ export type Allowance = {
     | "senders"
     | "queue"
     | "offsets"
+    | "series"
     | "complaints"
     | "service"
     | "next_fleet";
@@ -151,6 +152,9 @@ export function declaredAllowances(policy: FlowPolicy, fleet: string, used: read
         ? []
         : [{ of: service === undefined ? down : ("service" as const), signal, component, drop: fractionOf(drop) }]),
       ...(growth === undefined ? [] : [{ of: up, signal, component, drop: fractionOf(growth) }]),
+      ...(it.mergeSeries === true && signal === "metrics"
+        ? [{ of: "series" as const, signal, component, drop: 1 }]
+        : []),
       ...(abandonState === true ? [{ of: state, signal, component, drop: 1 }] : []),
     ]);
   });
@@ -224,6 +228,7 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "memory") return "higher memory use";
   if (of === "complaints") return `the warnings and errors of ${component ?? ""}`;
   if (of === "next_fleet") return `that the next fleet may lose the ${signal ?? ""} of ${component ?? ""}`;
+  if (of === "series") return `that metric series may merge at ${component ?? ""}`;
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
   if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;

@@ -1,4 +1,5 @@
 /** The streams that a change touches. Each needs evidence from a changed host that carries it. Stored as JSON. */
+import type { Merged } from "../../collector/merged-series.ts";
 import type { Abandoned } from "../../collector/stored-state.ts";
 import { activeStreams, streamKey, sendersKey } from "../streams.ts";
 import { SIGNALS, type FlowSample, type Signal } from "../summary.ts";
@@ -33,6 +34,7 @@ export type TouchedStream = {
   /** Set if the change cuts off the senders at one of the receiver's ports. */
   cut?: { port: number; why: string };
   abandons?: Abandoned;
+  merges?: Merged;
 };
 
 /**
@@ -50,8 +52,9 @@ const MAX_STREAMS = 400;
 export function streamsOf(changes: readonly FlowChange[]): TouchedStream[] {
   const all = changes.flatMap(touchedStreams).toSorted((a, b) => (a.removal?.drop ?? 0) - (b.removal?.drop ?? 0));
   const streams = new Map(all.map((it) => [it.key, it]));
-  for (const it of changes.flatMap(abandoningStreams)) streams.set(it.key, { ...it, ...streams.get(it.key) });
-  return [...streams.values()].filter((it, at) => at < MAX_STREAMS || it.abandons !== undefined);
+  for (const it of [...changes.flatMap(abandoningStreams), ...changes.flatMap(mergingStreams)])
+    streams.set(it.key, { ...it, ...streams.get(it.key) });
+  return [...streams.values()].filter((it, at) => at < MAX_STREAMS || (it.abandons ?? it.merges) !== undefined);
 }
 
 const abandoningStreams = (change: FlowChange): TouchedStream[] =>
@@ -61,6 +64,12 @@ const abandoningStreams = (change: FlowChange): TouchedStream[] =>
     return abandons.section === "receivers"
       ? change.inputs.filter(isOwn).map((it) => ({ ...ofInput(it, change), abandons }))
       : change.outputs.filter(isOwn).map((it) => ({ ...ofOutput(it, change), abandons }));
+  });
+
+const mergingStreams = (change: FlowChange): TouchedStream[] =>
+  (change.merged ?? []).flatMap((merges) => {
+    const pair = pairOf(change.outputs, "metrics", merges.exporter);
+    return pair === undefined ? [] : { ...ofOutput(pair, change), merges };
   });
 
 /** A new version touches everything. So does a change outside the pipelines, because it restarts them all. */

@@ -72,6 +72,9 @@ const declaration = z
       description:
         "Confirms that the change abandons the queue on disk, offsets or consumer group. Name the ID from before the change.",
     }),
+    mergeSeries: z.boolean().optional().meta({
+      description: "Confirms that the exporter's metrics lose an attribute that may tell series apart.",
+    }),
     forecast: forecast.optional(),
     fleet: z.string().max(63).optional().meta({ description: "Limits the entry to this fleet of a shared policy." }),
     reason: z.string().max(200).optional().meta({
@@ -83,9 +86,14 @@ const declaration = z
       context.addIssue(refuse("invalid_value", "must have either exporter, receiver or service"));
     if (at.service !== undefined && (at.growth ?? at.abandonState) !== undefined)
       context.addIssue(refuse("invalid_value", "must have only drop for a service"));
-    const hasAmount = at.drop !== undefined || at.growth !== undefined || at.abandonState === true;
+    if (at.mergeSeries === true && at.exporter === undefined)
+      context.addIssue(refuse("invalid_value", "must have exporter for mergeSeries"));
+    const hasAmount =
+      at.drop !== undefined || at.growth !== undefined || at.abandonState === true || at.mergeSeries === true;
     if (hasAmount === (at.forecast !== undefined))
-      context.addIssue(refuse("invalid_value", "must have drop, growth or abandonState, or else forecast"));
+      context.addIssue(
+        refuse("invalid_value", "must have drop, growth, abandonState or mergeSeries, or else forecast"),
+      );
     if (at.forecast !== undefined && [at.fleet, at.exporter, at.signal].includes(undefined))
       context.addIssue(refuse("invalid_value", "must have fleet, exporter and signal for its forecast"));
   });
@@ -104,6 +112,7 @@ export function keyOfDeclaration({ forecast: own, ...it }: Declaration): string 
     it.reason,
     ...figures,
     ...state,
+    ...(it.mergeSeries === true ? ["mergeSeries"] : []),
     ...(it.service === undefined ? [] : [it.service]),
   ]);
 }

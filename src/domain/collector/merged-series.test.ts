@@ -1,0 +1,107 @@
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { decideOnRemovals, pendingRemovals, trafficOf } from "../data-flow/gate/carriers.ts";
+import { changeBetween } from "../data-flow/gate/flow-change.ts";
+import { declaredAllowances, freezeFlowPolicy, type Allowance } from "../data-flow/gate/flow-policy.ts";
+import { streamsOf } from "../data-flow/gate/touched-streams.ts";
+import { topologyOf } from "../data-flow/topology.ts";
+import { configEffects } from "../forecast/config-effects.ts";
+import { dataFlow } from "../gitops/kinds/data-flow.ts";
+import { mapAt } from "../pipeline-test/otlp.ts";
+
+/** `text` has the processors, and may have settings for the scrape `job` and for the exporter, `out`. */
+function configOf(text: string, signal = "metrics") {
+  const { job, out = {}, ...processors } = mapAt(parse(`{${text}}`));
+  const scrape_configs = [{ job_name: "a", static_configs: [{ targets: ["a:1", "b:1"] }], ...mapAt(job) }];
+  const pipelines = {
+    [signal]: { receivers: ["prometheus"], processors: Object.keys(processors), exporters: ["forward"] },
+    [`${signal}/out`]: { receivers: ["forward"], exporters: ["prometheusremotewrite"] },
+  };
+  return {
+    receivers: { prometheus: { config: { scrape_configs } } },
+    processors,
+    connectors: { forward: {} },
+    exporters: { prometheusremotewrite: out },
+    service: { pipelines },
+  };
+}
+const merges = (before: string, after: string, signal?: string): boolean =>
+  configEffects(configOf(before, signal), configOf(after, signal)).some(({ code }) => code === "series_merged");
+
+const ottl = (...all: string[]): string => `transform: {metric_statements: ${JSON.stringify(all)}}`;
+const resource = (action: string, key = "service.instance.id"): string =>
+  `resource: {attributes: [{key: ${key}, action: ${action}}]}`;
+const relabel = (rules: string): string => `job: {metric_relabel_configs: [${rules}]}`;
+const NO_CODE = 'delete_key(datapoint.attributes, "code")';
+
+test.each([
+  ["", resource("delete")],
+  ["", resource("upsert, value: a")],
+  ["", "resource: {attributes: [{pattern: ^host, action: delete}]}"],
+  ["", "attributes: {actions: [{key: code, action: delete}]}"],
+  [
+    "",
+    `transform: {metric_statements: [{context: resource, statements: ['keep_keys(attributes, ["service.name"])']}]}`,
+  ],
+  ["", ottl('delete_matching_keys(resource.attributes, "^k8s\\\\.pod")')],
+  ["", ottl('set(resource.attributes["service.instance.id"], "a")')],
+  ["", ottl('replace_pattern(datapoint.attributes["path"], "[0-9]+", "N")')],
+  ["", ottl('aggregate_on_attributes("sum")', NO_CODE)],
+  ["", ottl(NO_CODE, 'aggregate_on_attributes("sum") where metric.name == "a"')],
+  ["", "redaction: {allowed_keys: [code]}"],
+  ["", "redaction: {allow_all_keys: true, blocked_values: ['([0-9]+[.]){3}[0-9]+']}"],
+  ["", relabel("{action: labeldrop, regex: instance}")],
+  ["", relabel("{target_label: code, replacement: ''}")],
+  ["", "job: {relabel_configs: [{target_label: instance, replacement: a}]}"],
+  [relabel("{action: labeldrop, regex: a}"), relabel("{action: labeldrop, regex: a|b}")],
+  [relabel("{action: labelkeep, regex: a|b}"), relabel("{action: labelkeep, regex: a}")],
+  [ottl(`${NO_CODE} where metric.name == "a"`), ottl(NO_CODE)],
+  [ottl(NO_CODE, 'aggregate_on_attributes("sum")'), ottl(NO_CODE)],
+  ["resourcedetection: {}", ""],
+  ["out: {external_labels: {host: a}}", ""],
+  ["out: {resource_to_telemetry_conversion: {enabled: true}}", ""],
+])("from {%s} to {%s} merges series, but not the way back, a later change, or logs", (before, after) => {
+  expect([
+    merges(before, after),
+    merges(after, before),
+    merges(after, `batch: {}, ${after}`),
+    merges(before, after, "logs"),
+  ]).toEqual([true, false, false, false]);
+});
+
+test.each([
+  ["", resource("delete", "process.command_line")],
+  ["", resource("insert, value: a")],
+  ["", resource("hash")],
+  ["", resource("upsert, from_attribute: k8s.pod.uid")],
+  ["", "attributes: {actions: [{key: env, action: upsert, value: a}, {key: password, action: delete}]}"],
+  ["", ottl('set(datapoint.attributes["status"], datapoint.attributes["code"])', NO_CODE)],
+  ["", ottl('aggregate_on_attributes("sum", ["route"])')],
+  ["", "redaction: {allow_all_keys: true, blocked_key_patterns: [token], blocked_values: ['4[0-9]{12}']}"],
+  ["", relabel("{source_labels: [a], target_label: b}, {action: labeldrop, regex: a}")],
+  ["", "job: {static_configs: [{targets: [a]}], relabel_configs: [{target_label: instance, replacement: a}]}"],
+  ["attributes: {actions: [{key: code, action: delete}]}", ottl(NO_CODE)],
+  ["out: {external_labels: {host: a, env: a}}", "out: {external_labels: {node: a}}"],
+])("from {%s} to {%s} merges none", (before, after) => {
+  expect(merges(before, after)).toBe(false);
+});
+
+test("the gate holds until a resume or a declaration confirms the merge", () => {
+  const change = changeBetween(topologyOf(configOf("")), topologyOf(configOf(resource("delete"))), true);
+  const unaffected = { ...change, merged: [] };
+  const { streams } = trafficOf(streamsOf([change, unaffected]), [{ host: "a", active: {} }], 0);
+  const policy = freezeFlowPolicy(dataFlow.parse({}));
+  const declared = (entry: object): Allowance[] =>
+    declaredAllowances(
+      freezeFlowPolicy(dataFlow.parse({ expected: [{ exporter: "prometheusremotewrite", ...entry }] })),
+      "a",
+      [],
+    );
+  const grants = [[], declared({ drop: "50%" }), declared({ mergeSeries: true }), pendingRemovals(streams, policy)];
+  expect(grants.map((allowances) => decideOnRemovals(streams, { ...policy, allowances }).is)).toEqual([
+    "hold",
+    "hold",
+    "pass",
+    "pass",
+  ]);
+});
