@@ -1,11 +1,13 @@
 /** The gate looks beyond a changed host: at the fleet that gets its data, and at the hosts that share its source. */
 import { describe, expect, test } from "vitest";
+import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
+import { mentioning } from "../support/mentioning.ts";
 import { MERGED_POINTS } from "../../src/domain/data-flow/complaints.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { readFlowMap } from "../../src/store/flow-graph/read-map.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { must } from "./support/examples.ts";
-import { EDGE, type Policy } from "./support/repository.ts";
+import { EDGE, objectsOf, withChange, type Fleet, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
@@ -109,6 +111,67 @@ describe("a fleet that sends to another", () => {
     failed = 0;
     await pass(10);
     expect(outcome()).toEqual(["succeeded", 2]);
+  });
+
+  async function warningsFor(own: Partial<Fleet>, theirs: Partial<Fleet> = {}): Promise<string[]> {
+    const fleets = withChange(withChange(world.git.fleets, "edge", own), "other-team", theirs);
+    const plan = await previewPlan(
+      database.pool,
+      { commit: null, objects: objectsOf({ ...world.git, fleets }) },
+      world.clock.tick(),
+    );
+    return plan.fleets[0]?.dataFlow?.warnings.map(({ message }) => message) ?? [];
+  }
+
+  test("is warned of an unknown endpoint, and held by a loss there once a fleet declares it", async () => {
+    await link({ otlp_grpc: { endpoint: "lb:443" } }, OTLP, () => ({ dropped: changed() > 0 ? 1_000 : 0 }));
+    await pass(2);
+    const [own, theirs] = [{ batch: CHANGED, policy: POLICY }, { addresses: ["lb:443"] }];
+    expect([await warningsFor(own), await warningsFor(own, theirs)]).toEqual([[mentioning("otlp_grpc")], []]);
+    await world.commit(theirs, "other-team");
+    await change();
+    await pass(5);
+    expect([...outcome(), await heldBy()]).toEqual(["paused", 1, ["next_fleet_fails"]]);
+  });
+
+  test("is warned of a new topic, unless its reader follows", async () => {
+    await link(WRITES, READS, () => ({}));
+    const own = { sections: wired(OTLP, kafka({ topic: "new" })) };
+    const theirs = { sections: wired(kafka({ topics: ["new"] }), BACKEND) };
+    expect([await warningsFor(own), await warningsFor(own, theirs)]).toEqual([[mentioning("kafka")], []]);
+  });
+
+  test("is held by a loss behind an undeclared load balancer, on a host beyond the limit", async () => {
+    const to = { otlp_grpc: { endpoint: "lb:4317" } };
+    await start(
+      ["a", "a", ...Array.from({ length: 51 }, () => "b")],
+      wired({ otlp: { protocols: { grpc: {} } } }, to),
+      wired(OTLP, BACKEND),
+    );
+    let losing = "";
+    for (const host of world.hosts) host.reports = () => flow(OTLP, to, { dropped: host.uid === losing ? 1_000 : 0 });
+    await change();
+    await pass(1);
+    const { rows } = await database.pool.query("select change#>>'{next,0,alike,0}' as host from flow_checks");
+    losing = rows[0].host;
+    await pass(6);
+    expect([...outcome(), await heldBy()]).toEqual(["paused", 1, ["next_fleet_fails"]]);
+  });
+
+  test("is held by a loss that begins with the sixth host of a slow wave", async () => {
+    const to = { otlp_grpc: { endpoint: "h1:4317" } };
+    await start(["b", "a", "a", "a", "a", "a", "a"], wired(OTLP, to), wired(OTLP, BACKEND));
+    for (const host of world.hosts)
+      host.reports = () => flow(OTLP, to, { dropped: host.site === "b" && changed() > 5 ? 1_000 : 0 });
+    const last = must(world.hosts[6]);
+    await pass(6);
+    await world.setConnected(last, false);
+    await change({ policy: { waves: [{ name: "all", upTo: "100%", bake: "3m" }], offline: "wait", dataFlow: {} } });
+    await pass(18);
+    await world.setConnected(last, true);
+    await world.control("resume");
+    await pass(8);
+    expect([...outcome(), await heldBy()]).toEqual(["paused", 6, ["next_fleet_fails"]]);
   });
 
   test("is held again by the next commit, although the host that drops its data has restarted", async () => {

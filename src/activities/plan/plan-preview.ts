@@ -40,6 +40,7 @@ import { noteMissing, renderAll } from "./plan-render.ts";
 import { addChanges } from "./preview-changes.ts";
 import { addEffects } from "./preview-effects.ts";
 import { previewFlow } from "./preview-flow.ts";
+import { addLinkWarnings } from "./preview-links.ts";
 import { addTraffic } from "./preview-traffic.ts";
 import { declaredEffect } from "../../domain/data-flow/gate/forecasts.ts";
 import { addUncounted } from "./preview-counting.ts";
@@ -168,6 +169,7 @@ async function previewFleets(
   await addEffects(tx, fleets, { snapshot, agents, work }, configs);
   const edited = fleets.filter((it) => it.targets.length > 0 || isRedefined(applied, snapshot, it.fleet));
   addUncounted(edited, work, configs);
+  await addLinkWarnings(tx, fleets, snapshot, configs);
   await addTraffic(tx, fleets, now);
   if (diff) await addChanges(tx, fleets, { snapshot, agents, work });
   return fleets.toSorted((a, b) => (a.fleet < b.fleet ? -1 : 1));

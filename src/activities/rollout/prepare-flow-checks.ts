@@ -2,20 +2,28 @@
  * Gives each due check its change and its linked hosts. A check reads the configurations when it first runs, because its
  * offer was made under the rollout's lock.
  */
-import type { Baseline } from "../../domain/data-flow/gate/baseline.ts";
+import { hadTraffic, type Baseline } from "../../domain/data-flow/gate/baseline.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
-import { dueNextHosts, LINK_LIMITS, withNextBaselines, type Reports } from "../../domain/data-flow/gate/next-hosts.ts";
+import {
+  dueNextHosts,
+  LINK_LIMITS,
+  uncheckedHosts,
+  withNextBaselines,
+  worstOf,
+  type Reports,
+} from "../../domain/data-flow/gate/next-hosts.ts";
 import { withSharedBaseline, type Sharer } from "../../domain/data-flow/rules/shared-sources.ts";
 import type { Pool } from "../../store/database.ts";
 import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
 import type { DueCheck } from "../../store/data-flow/flow-checks.ts";
-import { readFlowSamples } from "../../store/data-flow/flow-reports.ts";
+import { readEnds, readFlowSamples } from "../../store/data-flow/flow-reports.ts";
 import {
   countStarted,
   findNextHosts,
   findSharers,
   findUnread,
   readDirectory,
+  readNetwork,
   topicReaders,
 } from "../../store/data-flow/linked-hosts.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
@@ -65,6 +73,7 @@ export async function prepareChecks(
   // A catch-up applies a state that other hosts already send with.
   if (row.kind !== "catch_up") await addNextHosts(pool, row, fresh);
   await refreshUnread(pool, all);
+  for (const it of all) await addWorseHosts(pool, it, nowMs);
   const linked = fresh.filter((it) => linkedHostsOf(it, nowMs).length > 0);
   const reports = await readFlowSamples(
     pool,
@@ -85,18 +94,57 @@ async function addSharers(pool: Pool, { fleet }: RolloutRow, checks: readonly Pr
   for (const it of checks) it.sharers = await findSharers(directory, it.from.host, configBefore(it.from));
 }
 
+const periodOf = ({ from }: Prepared): number =>
+  Math.floor(from.offeredAt.getTime() / LINK_LIMITS.periodMs) * LINK_LIMITS.periodMs;
+
 async function addNextHosts(pool: Pool, { fleet, n }: RolloutRow, checks: readonly Prepared[]): Promise<void> {
-  for (const [k, all] of Map.groupBy(checks, ({ from }) => from.wave)) {
-    const free = LINK_LIMITS.senders - (await countStarted(pool, { fleet, n, k }, LINK_LIMITS.senders));
-    const senders = all.filter(({ baseline }, at) => at < free || baseline.next !== undefined);
-    if (senders.length === 0) continue;
-    const directory = await readDirectory(pool);
-    for (const it of senders) {
-      const { from, change } = it;
-      const sender = { host: from.host, before: configBefore(from), after: from.config, change };
-      it.change = { ...change, ...(await findNextHosts(directory, sender)) };
-    }
+  // Idle hosts show nothing, so they must not take the places of those with traffic.
+  for (const it of checks) it.change = { ...it.change, route: hadTraffic(it.baseline) ? (it.change.route ?? 0) : -1 };
+  const senders: Prepared[] = [];
+  for (const all of Map.groupBy(checks, (it) => [it.from.wave, it.change.route, periodOf(it)].join()).values()) {
+    const [first] = all;
+    if (first === undefined) continue;
+    const started = await countStarted(
+      pool,
+      { fleet, n, k: first.from.wave },
+      first.change.route ?? 0,
+      periodOf(first),
+    );
+    senders.push(
+      ...all.filter(({ baseline }, at) => started + at < LINK_LIMITS.senders || baseline.next !== undefined),
+    );
   }
+  if (senders.length === 0) return;
+  const network = await readNetwork(pool);
+  for (const it of senders) {
+    const { from, change, baseline } = it;
+    const sender = { host: from.host, before: configBefore(from), after: from.config, change };
+    it.change = { ...change, ...(await findNextHosts(network, sender, Object.keys(baseline.next ?? {}))) };
+  }
+}
+
+/** A load balancer may pass a sender's data to any host, so those beyond the limit are checked once they look worse. */
+async function addWorseHosts(pool: Pool, it: Prepared, nowMs: number): Promise<void> {
+  const [{ check, offeredAt }, { change, baseline }] = [it.from, it];
+  const others = dueNextHosts({ check, nowMs, change: { ...change, next: uncheckedHosts(change.next ?? []) } });
+  if (others.length === 0 || check.cause === "next_fleet") return;
+  const next = worstOf(
+    others,
+    await readEnds(
+      pool,
+      others.map(({ host }) => host),
+      offeredAt.getTime(),
+    ),
+  );
+  if (next.length === 0) return;
+  const reports = await readFlowSamples(
+    pool,
+    next.map(({ host }) => host),
+    0,
+  );
+  const added = withNextBaselines({ ...baseline, next: {} }, { ...change, next }, reports, offeredAt.getTime());
+  it.change = { ...change, next: [...(change.next ?? []), ...next] };
+  it.baseline = { ...baseline, next: { ...baseline.next, ...added.next } };
 }
 
 /** A later commit may move the readers to the new topic too. */

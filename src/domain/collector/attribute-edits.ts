@@ -136,6 +136,13 @@ export const editsOfJob = (job: unknown): Edit[] => [
 /** Stands for the resource attributes that an exporter turns into labels. */
 export const RESOURCE_LABELS = "resource_to_telemetry_conversion";
 
+/** Stands for an attribute of any name whose value differs from host to host. */
+export const HOST_VARIABLE = "an attribute with the host's variable";
+export const hostVariableIn = (settings: unknown): Edit[] =>
+  /\$\{env:\w{0,64}(?:host|node|pod|instance|replica)/i.test(JSON.stringify(settings ?? ""))
+    ? [{ does: "adds", scope: "point", names: [HOST_VARIABLE] }]
+    : [];
+
 function ofLabels(settings: unknown): Edit[] {
   const labels = settingAt(settings, "external_labels");
   const converted = settingAt(settings, `${RESOURCE_LABELS}.enabled`) === true ? [RESOURCE_LABELS] : [];

@@ -58,6 +58,7 @@ test.each([
   [ottl(`${NO_CODE} where metric.name == "a"`), ottl(NO_CODE)],
   [ottl(NO_CODE, 'aggregate_on_attributes("sum")'), ottl(NO_CODE)],
   ["resourcedetection: {}", ""],
+  ["out: {external_labels: {from: '${HOSTNAME}'}}", "out: {external_labels: {from: a}}"],
   ["out: {external_labels: {host: a}}", ""],
   ["out: {resource_to_telemetry_conversion: {enabled: true}}", ""],
 ])("from {%s} to {%s} merges series, but not the way back, a later change, or logs", (before, after) => {

@@ -9,6 +9,8 @@ import {
   EDIT_READERS,
   editsOfJob,
   hasKey,
+  HOST_VARIABLE,
+  hostVariableIn,
   RESOURCE_LABELS,
   type Edit,
   type Keys,
@@ -45,7 +47,7 @@ const IDENTITIES = [
   "process.pid",
   "faas.instance",
 ];
-const ORIGINS = new Set([...INSTANCES, ...HOSTS, RESOURCE_LABELS]);
+const ORIGINS = new Set([...INSTANCES, ...HOSTS, RESOURCE_LABELS, HOST_VARIABLE]);
 
 type Erased = Keys & { scope: Scope; when: string; by: string };
 /** The metrics of one receiver, scrape job or connector at some point of their way. */
@@ -87,12 +89,21 @@ function edited(series: Series, edit: Edit, by: string): Series {
     };
   }
   const erased = [...series.erased, ...erasedBy(edit, series).map((it) => ({ ...it, scope, when, by }))];
-  return { ...series, erased, added: does === "fixes" ? [...series.added, ...names] : series.added };
+  return {
+    ...series,
+    erased,
+    added: does === "fixes" && erased.length === series.erased.length ? [...series.added, ...names] : series.added,
+  };
 }
 
 const through = (config: unknown, section: ComponentSection, id: string, all: Series[]): Series[] => {
   const { edits } = rowOf(section, id);
-  const own = edits === undefined ? [] : EDIT_READERS[edits](valueAt(config, [section, id]));
+  const settings = valueAt(config, [section, id]);
+  const values = section === "exporters" ? valueAt(settings, ["external_labels"]) : settings;
+  const own =
+    edits === undefined
+      ? []
+      : [...EDIT_READERS[edits](settings), ...(edits === "detectsPod" ? [] : hostVariableIn(values))];
   return all.map((series) => own.reduce((it, edit) => edited(it, edit, id), series));
 };
 

@@ -86,6 +86,8 @@ export type Details = {
   because?: "localhost" | "senders_left" | "turned_off" | "stopped" | "summed" | undefined;
   /** What happens in the next fleet. Nothing else about that fleet may be shown. */
   next?: "lost" | "failing" | "unread" | undefined;
+  /** Only a name or a port suggests that the data goes to that fleet. */
+  isAssumed?: true;
   /** Replaces the rule's sentence: the catalog's own, or that of an earlier release. */
   text?: string;
 };

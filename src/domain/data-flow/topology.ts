@@ -5,6 +5,7 @@ import { seriesRoutesOf, type SeriesRoute } from "../collector/merged-series.ts"
 import { bufferMs } from "../collector/steps.ts";
 import { keepersOf, onlyDrains, type Keeper } from "../collector/stored-state.ts";
 import { sharedSourceOf, topicsOf, type Topic } from "../collector/topics.ts";
+import { destinationsOf } from "../fleet/destinations.ts";
 import { valueAt } from "../value-at.ts";
 import {
   connectionOf,
@@ -82,6 +83,8 @@ export type Topology = {
   processors: Processor[];
   keepers: Keeper[];
   series: SeriesRoute[];
+  /** A checksum of the hosts and topics that it sends to. */
+  route: number;
   /** By the receiver that reads each. */
   topics: (Topic & { id: string })[];
   hasMetrics: boolean;
@@ -140,9 +143,16 @@ export function topologyOf(config: unknown): Topology {
       topicsOf("receivers", id, settings).flatMap((it) => (it.signal === signal ? { ...it, id } : [])),
     ),
     keepers: keepersOf(config),
+    route: routeOf(config, used("exporters")),
     series: seriesRoutesOf(config),
     hasMetrics: !disablesMetrics(config),
   };
+}
+
+function routeOf(config: unknown, exporters: readonly { id: string; settings: unknown }[]): number {
+  const hosts = destinationsOf(config).map((it) => (it.kind === "unreadable" ? "" : it.name));
+  const text = JSON.stringify([hosts, exporters.map(({ id, settings }) => topicsOf("exporters", id, settings))]);
+  return Array.from(text).reduce((sum, it) => (sum * 31 + it.charCodeAt(0)) % 1_000_003, 0);
 }
 
 const chainOf = (config: unknown, { processors }: Pipeline): string =>

@@ -4,16 +4,17 @@ import { sumOf } from "../data-flow/ledger.ts";
 import { isLocalExporter } from "../data-flow/components.ts";
 import { byVerdict } from "./answer.ts";
 import { endsOf, LOOPBACK, namesOf, readsFrom, splitAddress, type MapHost } from "./links.ts";
+import { isDeclared, type Declared } from "./reached-fleets.ts";
 import { NO_STRUCTURE, type Structure } from "./structure.ts";
 
 /** `ports`: where the fleet's receivers listen. */
-export type MapFleet = Pick<FleetFlowGraphs, "answer" | "groups"> & {
-  name: string;
-  hosts: readonly MapHost[];
-  ports: readonly string[];
-  /** The configuration of one of its hosts. */
-  structure?: Structure;
-};
+export type MapFleet = Pick<FleetFlowGraphs, "answer" | "groups"> &
+  Declared & {
+    hosts: readonly MapHost[];
+    ports: readonly string[];
+    /** The configuration of one of its hosts. */
+    structure?: Structure;
+  };
 type Edge = FlowMap["edges"][number];
 
 export function mapFleets(fleets: readonly MapFleet[]): FlowMap {
@@ -23,9 +24,10 @@ export function mapFleets(fleets: readonly MapFleet[]): FlowMap {
   const resolve = (address: string, from: MapFleet): Edge["to"] => {
     const { host, port } = splitAddress(address);
     const names = LOOPBACK.has(host) ? from.groups.map(({ example }) => example.hostName.toLowerCase()) : [host];
-    const [only, ...more] = new Set(
-      names.flatMap((name) => [...(byName.get(name) ?? [])]).filter(({ ports }) => ports.includes(port)),
-    );
+    const [only, ...more] = new Set([
+      ...names.flatMap((name) => [...(byName.get(name) ?? [])]).filter(({ ports }) => ports.includes(port)),
+      ...fleets.filter((it) => isDeclared(from, it, address)),
+    ]);
     return only === undefined || more.length > 0
       ? { kind: "backend", name: address }
       : { kind: "fleet", name: only.name };

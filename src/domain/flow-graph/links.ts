@@ -1,4 +1,6 @@
 /** Which hosts get another host's data, at an endpoint or through a topic, and which share its source. */
+import { currentType, rowOf } from "../collector/id.ts";
+import type { Listener } from "../collector/listeners.ts";
 import { readsTopic } from "../collector/topics.ts";
 import type { Link } from "../data-flow/gate/flow-change.ts";
 import { SIGNALS, type Signal } from "../data-flow/summary.ts";
@@ -19,11 +21,11 @@ export function namesOf({ hostName, ips, namespace }: MapHost): string[] {
 }
 
 export function splitAddress(address: string): { host: string; port: string } {
-  const [, host = "", port = ""] = /^(.*):(\d+)$/.exec(address) ?? [];
+  const [, host = address, port = ""] = /^(.*):(\d+)$/.exec(address) ?? [];
   return { host, port };
 }
 
-type End = Part & { signal: Signal };
+export type End = Part & { signal: Signal };
 
 /** The receivers or exporters that are in a pipeline, once for each signal. */
 export const endsOf = ({ parts, pipelines }: Structure, kind: "receiver" | "exporter"): End[] =>
@@ -42,20 +44,50 @@ export const readsFrom = (receiver: End, exporter: End): boolean =>
   receiver.topics.some((read) => exporter.topics.some((written) => readsTopic(read, written)));
 
 /** The ports of the host `to` that an exporter of the host `from` sends to. */
-export const portsOn = (to: MapHost, { addresses }: Part, from: MapHost): string[] =>
-  addresses
-    .map(splitAddress)
-    .flatMap(({ host, port }) =>
-      namesOf(to).includes(LOOPBACK.has(host) ? from.hostName.toLowerCase() : host) ? port : [],
-    );
+const portsOn = (to: MapHost, part: Part, from: MapHost): string[] =>
+  placesOf(part, from).flatMap(({ host, port }) => (namesOf(to).includes(host) ? port : []));
 
-export const linksBetween = (from: Wired, to: Wired): Link[] =>
-  endsOf(from.structure, "exporter").flatMap((exporter) =>
-    endsOf(to.structure, "receiver")
+export const placesOf = ({ endpoints }: Part, from: MapHost): { host: string; port: string }[] =>
+  endpoints.map(splitAddress).map((it) => (LOOPBACK.has(it.host) ? { ...it, host: from.hostName.toLowerCase() } : it));
+
+/** The receivers that understand the exporter at a listener that `fits`. */
+export function receiversAt(structure: Structure, { id, signal }: End, fits: (it: Listener) => boolean): End[] {
+  const [protocol, ...types] = rowOf("exporters", id).feeds ?? [undefined, currentType("exporters", id)];
+  return endsOf(structure, "receiver")
+    .filter((it) => it.signal === signal && types.includes(currentType("receivers", it.id)))
+    .filter(({ listeners }) => listeners.some((it) => it.protocol === (protocol ?? it.protocol) && fits(it)));
+}
+
+/** An exporter's endpoint leads to any host of a fleet, maybe at another port. */
+export type Reach = Omit<Link, "receiver" | "isAssumed"> & { port: string; isAssumed: boolean };
+
+function linksBehind({ port, isAssumed }: Reach, exporter: End, to: Structure): Link[] {
+  const choices = [
+    receiversAt(to, exporter, (it) => it.port === port),
+    receiversAt(to, exporter, () => true),
+    // The catalog does not know every receiver.
+    isAssumed ? [] : endsOf(to, "receiver").filter(({ signal }) => signal === exporter.signal),
+  ];
+  const receivers = choices.find((it) => it.length > 0) ?? [];
+  return receivers.map(({ id, signal }) => ({
+    signal,
+    exporter: exporter.id,
+    receiver: id,
+    ...(isAssumed && { isAssumed }),
+  }));
+}
+
+/** `reaches`: those that lead to the fleet of `to`. */
+export const linksBetween = (from: Wired, to: Wired, reaches: readonly Reach[] = []): Link[] =>
+  endsOf(from.structure, "exporter").flatMap((exporter) => [
+    ...endsOf(to.structure, "receiver")
       .filter(({ signal }) => signal === exporter.signal)
       .filter((it) => readsFrom(it, exporter) || portsOn(to, exporter, from).some((port) => it.ports.includes(port)))
       .map(({ id, signal }) => ({ signal, exporter: exporter.id, receiver: id })),
-  );
+    ...reaches
+      .filter((it) => it.exporter === exporter.id && it.signal === exporter.signal)
+      .flatMap((it) => linksBehind(it, exporter, to.structure)),
+  ]);
 
 /** The exporters that move from a topic that a fleet reads to one that it does not. `readers`: its configurations. */
 export function unreadAfter(

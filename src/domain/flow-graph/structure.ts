@@ -1,6 +1,6 @@
 /** The components and pipelines of a configuration, as the flow graph draws them. */
 import { addressOf } from "../collector/addresses.ts";
-import { listenersOf } from "../collector/listeners.ts";
+import { listenersOf, type Listener } from "../collector/listeners.ts";
 import { sharedSourceOf, topicsOf, type Topic } from "../collector/topics.ts";
 import {
   bufferMs,
@@ -24,6 +24,9 @@ export type Part = Component & {
   addresses: string[];
   /** The ports on which a receiver listens. */
   ports: string[];
+  listeners: Listener[];
+  /** An exporter's hosts and ports, also the secret ones, so use them only for comparison. */
+  endpoints: string[];
   topics: Topic[];
   sharedSource: string | undefined;
   /** The share of its items that a sampler is set to keep. */
@@ -63,6 +66,8 @@ export function structureOf(yaml: string, masked: string): Structure {
       settings: JSON.stringify([settings ?? {}, connectionOf(id, settings, valueAt(config, ["extensions"]))]),
       addresses: [...new Set(addresses)],
       ports: listeners.map(({ port }) => port),
+      listeners,
+      endpoints: own.flatMap(endpointOf),
       topics: kind === "receiver" || kind === "exporter" ? topicsOf(`${kind}s`, id, settings) : [],
       sharedSource: kind === "receiver" ? sharedSourceOf(id, settings) : undefined,
       kept: sampledShare(id, settings),
@@ -81,6 +86,14 @@ function readConfig(yaml: string): unknown {
   } catch {
     return {};
   }
+}
+
+/** A variable's default stands for it. */
+function endpointOf(it: Destination): string | [] {
+  if (it.kind === "exporter") return [];
+  if (it.kind === "address") return it.name;
+  const text = it.text.replaceAll(/\$\{env:\w+:-([^{}]*)\}/g, "$1");
+  return text.replace(/^\w+:\/+/, "").replace(/\/[^}]*$/, "");
 }
 
 function addressText(it: Destination): string[] {

@@ -172,7 +172,12 @@ export async function writeChecks(
 ): Promise<string[]> {
   const records = results.map(({ from, check, change, baseline, after, afterMs, nextMs }) => ({
     baseline: baseline === from.baseline ? null : baseline,
-    change: from.change === null ? change : null,
+    change:
+      from.change === null
+        ? change
+        : change?.next === from.change.next
+          ? null
+          : change && { ...from.change, next: change.next },
     after_ms: afterMs,
     host: from.host,
     was_due: from.dueAt.toISOString(),
@@ -183,7 +188,7 @@ export async function writeChecks(
   const { rows } = await tx.query<{ host: string }>(
     `with written as (
        update flow_checks f set state = x.status->>'state', status = x.status, due_at = x.due, after = coalesce(x.after, f.after),
-           after_at = coalesce(to_timestamp(x.after_ms / 1000), f.after_at), change = coalesce(f.change, x.change),
+           after_at = coalesce(to_timestamp(x.after_ms / 1000), f.after_at), change = coalesce(x.change, f.change),
            baseline = coalesce(x.baseline, f.baseline)
          from jsonb_to_recordset($3) as x(host uuid, was_due timestamptz, due timestamptz, status jsonb, after float8[], after_ms float8,
            change jsonb, baseline jsonb)

@@ -190,12 +190,27 @@ export async function readFlowSamples(
   hosts: readonly string[],
   sinceMs: number,
 ): Promise<Map<string, FlowSample[]>> {
-  const samples = new Map<string, FlowSample[]>();
-  if (hosts.length === 0) return samples;
+  if (hosts.length === 0) return new Map();
   const { rows } = await db.query<Row>(
     "select host, at, report from flow_samples where host = any($1::uuid[]) and at > $2 order by at",
     [hosts, new Date(sinceMs)],
   );
+  return byHost(rows);
+}
+
+/** Each host's last sample up to `atMs`, and its latest report. */
+export async function readEnds(db: Db, hosts: readonly string[], atMs: number): Promise<Map<string, FlowSample[]>> {
+  const { rows } = await db.query<Row>(
+    `select s.* from unnest($1::uuid[]) h(uid),
+        lateral (select host, at, report from flow_samples where host = h.uid and at <= $2 order by at desc limit 1) s
+     union all select host, at, report from flow_hosts where host = any($1) order by at`,
+    [hosts, new Date(atMs)],
+  );
+  return byHost(rows);
+}
+
+function byHost(rows: readonly Row[]): Map<string, FlowSample[]> {
+  const samples = new Map<string, FlowSample[]>();
   for (const row of rows) {
     const sample = flowOf(row);
     if ("unavailable" in sample) continue;

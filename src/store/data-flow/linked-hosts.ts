@@ -1,25 +1,28 @@
 /** Finds the hosts that get a checked host's data, and those that share its sources. */
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
-import { LINK_LIMITS, touches } from "../../domain/data-flow/gate/next-hosts.ts";
+import { chooseNextHosts, LINK_LIMITS, touches } from "../../domain/data-flow/gate/next-hosts.ts";
 import {
   endsOf,
   hasTopics,
   linksBetween,
-  portsOn,
+  namesOf,
+  placesOf,
   sharedReceivers,
   unreadAfter,
 } from "../../domain/flow-graph/links.ts";
+import { endpointsOf, type Declared, type KnownFleet } from "../../domain/flow-graph/reached-fleets.ts";
 import type { Db, Pool } from "../database.ts";
-import { readMapHosts, type FleetHost } from "../flow-graph/graph-hosts.ts";
+import { readDeclared, readMapHosts, type FleetHost } from "../flow-graph/graph-hosts.ts";
 import { structureReader, type ReadStructure } from "../flow-graph/structures.ts";
 import type { WaveName } from "./comparison-hosts.ts";
 import { readFlowChanges } from "./flow-changes.ts";
 
-/** Counts the checks of a wave that have run, up to `most`. */
-export async function countStarted(db: Db, { fleet, n, k }: WaveName, most: number): Promise<number> {
+/** Counts the checks of a wave that have run for hosts with this route and an offer since `fromMs`, up to the limit. */
+export async function countStarted(db: Db, { fleet, n, k }: WaveName, route: number, fromMs: number): Promise<number> {
   const { rowCount } = await db.query(
-    "select from flow_checks where (fleet, n, wave) = ($1, $2, $3) and change is not null limit $4",
-    [fleet, n, k, most],
+    `select from flow_checks where (fleet, n, wave) = ($1, $2, $3) and offered_at >= $4
+        and change is not null and coalesce((change->'route')::int, 0) = $5 limit ${LINK_LIMITS.senders}`,
+    [fleet, n, k, new Date(fromMs), route],
   );
   return rowCount ?? 0;
 }
@@ -32,13 +35,47 @@ export const readDirectory = async (pool: Pool, fleet?: string): Promise<Directo
   structureOf: await structureReader(pool),
 });
 
+export async function describeFleets(
+  { hosts, structureOf }: Omit<Directory, "pool">,
+  declared: readonly Declared[],
+): Promise<KnownFleet[]> {
+  const [found, byFleet] = [[] as KnownFleet[], Map.groupBy(hosts, ({ fleet }) => fleet)];
+  for (const it of declared) {
+    const members = byFleet.get(it.name) ?? [];
+    const structure = await structureOf(members.find(({ config }) => config !== null)?.config ?? null);
+    found.push({ ...it, structure, size: members.length, names: new Set(members.flatMap(namesOf)) });
+  }
+  return found;
+}
+
+type Network = Directory & { fleets: KnownFleet[]; byName: Map<string, { it: FleetHost }[]> };
+
+export async function readNetwork(pool: Pool): Promise<Network> {
+  const directory = await readDirectory(pool);
+  const names = directory.hosts.flatMap((it) => namesOf(it).map((name) => ({ name, it })));
+  return {
+    ...directory,
+    fleets: await describeFleets(directory, await readDeclared(pool)),
+    byName: Map.groupBy(names, ({ name }) => name),
+  };
+}
+
+/** Beyond the limit, a host is taken to have the configuration of its fleet's first one. */
+const withFewConfigs = (hosts: Iterable<FleetHost>): FleetHost[] =>
+  [...Map.groupBy(hosts, ({ fleet }) => fleet).values()].flatMap((members) => {
+    const configs = [...new Set(members.flatMap(({ config }) => config ?? []))].slice(0, LINK_LIMITS.perFleet);
+    return members.map((it) =>
+      it.config === null || configs.includes(it.config) ? it : { ...it, config: configs[0] ?? null },
+    );
+  });
+
 /** Each host may have its own configuration, and parsing is slow. So one host tells whether its fleet reads topics. */
 export async function topicReaders({ hosts, structureOf }: Directory): Promise<FleetHost[]> {
   const found: FleetHost[] = [];
   for (const members of Map.groupBy(hosts, ({ fleet }) => fleet).values()) {
     const { config = null, desired = null } = members.find((it) => it.config !== null) ?? members[0] ?? {};
     const structures = [await structureOf(config), await structureOf(desired)];
-    if (structures.some((it) => hasTopics(it, "receiver"))) found.push(...members.slice(0, LINK_LIMITS.perFleet));
+    if (structures.some((it) => hasTopics(it, "receiver"))) found.push(...members);
   }
   return found;
 }
@@ -46,27 +83,38 @@ export async function topicReaders({ hosts, structureOf }: Directory): Promise<F
 type Sender = { host: string; before: string | null; after: string | null; change: FlowChange };
 
 export async function findNextHosts(
-  directory: Directory,
+  directory: Network,
   { host, change, ...configs }: Sender,
+  known: readonly string[],
 ): Promise<Pick<FlowChange, "next" | "unread">> {
-  const { pool, hosts, structureOf } = directory;
+  const { pool, hosts, fleets, byName, structureOf } = directory;
   const [own, structure] = [hosts.find((it) => it.host === host), await structureOf(configs.after)];
   if (own === undefined) return {};
   const exporters = endsOf(structure, "exporter");
   const readers = hasTopics(structure, "exporter") ? await topicReaders(directory) : [];
-  const addressed = hosts.filter((it) => exporters.some((exporter) => portsOn(it, exporter, own).length > 0));
-  const found = [];
-  for (const it of new Set([...addressed.slice(0, LINK_LIMITS.perFleet), ...readers])) {
-    const all = linksBetween({ ...own, structure }, { ...it, structure: await structureOf(it.config) });
-    const links = all.filter((link) => it !== own && touches(change, link));
-    if (links.length > 0 && found.length < LINK_LIMITS.next) found.push({ ...it, links });
+  const addressed = exporters.flatMap((it) => placesOf(it, own)).flatMap((it) => byName.get(it.host) ?? []);
+  const from = fleets.find(({ name }) => name === own.fleet);
+  const endpoints = from === undefined ? [] : endpointsOf({ ...from, structure }, fleets);
+  const reachesOf = ({ fleet }: FleetHost) => endpoints.filter((it) => it.fleets.includes(fleet));
+  const behind = hosts.filter((it) => reachesOf(it).length > 0);
+  const linked = [];
+  for (const it of withFewConfigs(new Set([...addressed.map((one) => one.it), ...behind, ...readers]))) {
+    const all = linksBetween({ ...own, structure }, { ...it, structure: await structureOf(it.config) }, reachesOf(it));
+    const links = all.filter((link) => it.host !== host && touches(change, link));
+    if (links.length > 0) linked.push({ ...it, links });
   }
+  const found = chooseNextHosts(linked, known);
   const running = await readFlowChanges(
     pool,
     found.map(({ config }) => ({ before: config, after: config, keepsVersion: true })),
   );
   return {
-    next: found.map((it, at) => ({ host: it.host, links: it.links, running: running[at] ?? UNKNOWN_CHANGE })),
+    next: found.map((it, at) => ({
+      host: it.host,
+      links: it.links,
+      alike: it.alike,
+      running: running[at] ?? UNKNOWN_CHANGE,
+    })),
     unread: await findUnread(directory, readers, configs),
   };
 }
@@ -78,7 +126,9 @@ export async function findUnread(
 ): Promise<NonNullable<FlowChange["unread"]>> {
   const unread = [];
   for (const members of Map.groupBy(readers, ({ fleet }) => fleet).values()) {
-    const read = await Promise.all([...new Set(members.flatMap((it) => [it.config, it.desired]))].map(structureOf));
+    const read = await Promise.all(
+      [...new Set(members.slice(0, LINK_LIMITS.perFleet).flatMap((it) => [it.config, it.desired]))].map(structureOf),
+    );
     unread.push(...unreadAfter(await structureOf(before), await structureOf(after), read));
   }
   return unread;

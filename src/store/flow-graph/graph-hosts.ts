@@ -5,6 +5,7 @@ import { asOwnResult } from "../../domain/data-flow/gate/next-hosts.ts";
 import type { FlowCheck } from "../../domain/data-flow/gate/flow-check.ts";
 import type { GatedChange } from "../../domain/flow-graph/declared.ts";
 import type { MapHost } from "../../domain/flow-graph/links.ts";
+import type { Declared } from "../../domain/flow-graph/reached-fleets.ts";
 import { isOutdated, type Presence } from "../../domain/flow-graph/live.ts";
 import { CURRENT_ATTEMPT } from "../data-flow/flow-checks.ts";
 import { FLOW_STATE, hostFlowOf, overLastMinute, type FlowRow, type HostFlow } from "../data-flow/flow-views.ts";
@@ -56,6 +57,17 @@ export async function readMapHosts(db: Db, fleet?: string): Promise<FleetHost[]>
     fleet === undefined ? [] : [fleet],
   );
   return rows;
+}
+
+/** What the applied commit says of each fleet's links. The whole snapshot is too large to read for that. */
+export async function readDeclared(db: Db): Promise<Declared[]> {
+  const { rows } = await db.query<{ fleet: Declared }>(
+    `select jsonb_strip_nulls(jsonb_build_object('name', it->'name', 'team', it->'team',
+        'addresses', it->'spec'->'addresses', 'sendsTo', it->'spec'->'sendsTo')) as fleet
+       from snapshots s join gitops_state g on g.applied_commit = s.commit, jsonb_array_elements(s.objects) it
+      where it->>'kind' = 'Fleet'`,
+  );
+  return rows.map(({ fleet }) => fleet);
 }
 
 /** `isRunning`: the gate still updates the check. */

@@ -4,7 +4,7 @@ import type { FlowMap } from "../../domain/api-schemas/flow-graph.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { createRecent } from "../commit/recent.ts";
 import type { Pool } from "../database.ts";
-import { readGraphHosts, readMapHosts } from "./graph-hosts.ts";
+import { readDeclared, readGraphHosts, readMapHosts } from "./graph-hosts.ts";
 import { drawFleet, readLive } from "./live-graphs.ts";
 
 const recent = createRecent<MapFleet[]>();
@@ -21,6 +21,7 @@ async function readFleets(pool: Pool): Promise<MapFleet[]> {
   const names = [...members.keys()].toSorted();
   const live = await readLive(pool, names);
   const byFleet = Map.groupBy(await readGraphHosts(pool, { fleets: names }), ({ fleet }) => fleet);
+  const declared = await readDeclared(pool);
   const fleets: MapFleet[] = [];
   for (const name of names) {
     const hosts = byFleet.get(name) ?? [];
@@ -30,6 +31,7 @@ async function readFleets(pool: Pool): Promise<MapFleet[]> {
       .flatMap(({ kind, addresses }) => (kind === "receiver" ? addresses : []));
     fleets.push({
       ...drawn,
+      ...declared.find((it) => it.name === name),
       name,
       hosts: members.get(name) ?? [],
       structure: await live.structureOf(

@@ -42,6 +42,7 @@ export type Fleet = Config & {
   queueAt?: string;
   /** Replaces sections of the configuration. It must keep `batch` and `debug`. */
   sections?: object;
+  addresses?: string[];
   follows?: string | undefined;
 };
 /** `inventory`: the label `site` by host name. It overrides the host's own attribute. */
@@ -109,12 +110,22 @@ const collectorConfig = ({
   },
 });
 
-const fleetSpec = ({ fleet, selectorOf = fleet, version, sites, priority, follows, isEphemeral }: Fleet): object => ({
+const fleetSpec = ({
+  fleet,
+  selectorOf = fleet,
+  version,
+  sites,
+  priority,
+  follows,
+  isEphemeral,
+  addresses,
+}: Fleet): object => ({
   // `In` needs at least one value.
   selector: sites
     ? { matchExpressions: [{ key: "site", operator: "In", values: [...sites, `only-${selectorOf}`] }] }
     : {},
   priority,
+  addresses,
   blueprint: fleet,
   version: { target: version },
   rolloutPolicy: fleet,

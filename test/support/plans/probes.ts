@@ -166,7 +166,7 @@ export const FLEET_PROBES: Record<string, Probe> = {
     return offerBatch(tx, WAVE, BATCH, now, async () => null);
   },
   advanceAttempts: (db, { now }) => advanceAttempts(db, FLEET, OPEN, tomorrow(now)),
-  countStarted: (db) => countStarted(db, WAVE, 5),
+  countStarted: (db) => countStarted(db, WAVE, 0, 0),
   readResultsOfSenders: (db) => readResultsOfSenders(db, [WAVE.fleet]),
   readNextHosts: (db) => readNextHosts(db, WAVE, BATCH),
   readEarlier: async (db, { row }) => {

@@ -105,6 +105,8 @@ export type TrapName = "severityFloor" | "failingParser" | "samplerWithoutId" | 
 export type Exporter = Common & {
   /** `grpc`, `url` and `dsn`: only to the addresses of that form in its settings. `anywhere`: it may derive one. */
   sendsTo: "anywhere" | "grpc" | "url" | "dsn" | "log" | "nothing";
+  /** The receiver types that take its data, and at which protocol. By default, its own type does. */
+  feeds?: [protocol: string, ...types: string[]];
   /** The cases in which its counters do not prove a delivery. */
   blind: readonly Blindness[];
   /** `retry_on_failure` and `sending_queue` are on by default, and it has no other such mechanism. */

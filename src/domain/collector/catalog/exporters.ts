@@ -1,6 +1,7 @@
 import { tcp, type Exporter, type Rows } from "./columns.ts";
 
 const OTLP = "use the otlp or otlphttp exporter";
+const OTLP_GRPC: Exporter["feeds"] = ["grpc", "otlp", "otelarrow"];
 
 export const exporters: Rows<Exporter> = {
   awsprometheusremotewrite: { removed: ["0.86.0", "use prometheusremotewrite with the sigv4auth extension"] },
@@ -24,7 +25,7 @@ export const exporters: Rows<Exporter> = {
   jaeger: { removed: ["0.86.0", OTLP] },
   jaeger_thrift: { removed: ["0.86.0", OTLP] },
   kafka: { sendsTo: "url", topicsOn: ["brokers", "localhost:9092"] },
-  load_balancing: { sendsTo: "grpc", blind: ["innerQueue"], renamed: "0.153.0" },
+  load_balancing: { feeds: OTLP_GRPC, sendsTo: "grpc", blind: ["innerQueue"], renamed: "0.153.0" },
   logging: { sendsTo: "log", removed: ["0.111.0", "use the debug exporter, with verbosity instead of loglevel"] },
   loki: { sendsTo: "url", removed: ["0.131.0", "use the otlphttp exporter with Loki's OTLP endpoint"] },
   mezmo: { removed: ["0.161.0", "use the otlphttp exporter"] },
@@ -32,8 +33,9 @@ export const exporters: Rows<Exporter> = {
   nop: { sendsTo: "nothing" },
   opencensus: { removed: ["0.132.0", OTLP] },
   opensearch: { sendsTo: "url" },
-  otelarrow: { sendsTo: "grpc", retries: true, queues: true },
+  otelarrow: { feeds: OTLP_GRPC, sendsTo: "grpc", retries: true, queues: true },
   otlp_grpc: {
+    feeds: OTLP_GRPC,
     sendsTo: "grpc",
     retries: true,
     queues: true,
@@ -41,7 +43,14 @@ export const exporters: Rows<Exporter> = {
     renamed: "0.144.0",
     oldName: "otlp",
   },
-  otlp_http: { sendsTo: "url", retries: true, queues: true, logsRejections: true, renamed: "0.144.0" },
+  otlp_http: {
+    feeds: ["http", "otlp"],
+    sendsTo: "url",
+    retries: true,
+    queues: true,
+    logsRejections: true,
+    renamed: "0.144.0",
+  },
   parquet: { removed: ["0.87.0"] },
   prometheus: { edits: "labels", sendsTo: "url", blind: ["isScraped"], listens: { endpoint: tcp() } },
   prometheus_remote_write: {

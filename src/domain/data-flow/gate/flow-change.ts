@@ -27,10 +27,10 @@ export type Pair<T> = {
   /** No receiver reads one of its topics any more. The value is the share by which the number of its topics falls. */
   leavesTopics?: number;
 };
-/** An exporter's data reaches this receiver of another host. */
-export type Link = { signal: Signal; exporter: string; receiver: string };
-/** `running` has the host's configuration on both sides. */
-export type NextHost = { host: string; links: Link[]; running: FlowChange };
+/** An exporter's data reaches this receiver of another host. `isAssumed`: only a name or a port suggests that. */
+export type Link = { signal: Signal; exporter: string; receiver: string; isAssumed?: true };
+/** `running` has the host's configuration on both sides. `alike`: further hosts, which are checked once they look worse. */
+export type NextHost = { host: string; links: Link[]; running: FlowChange; alike?: string[] };
 
 export type FlowChange = {
   inputs: Pair<Input>[];
@@ -45,6 +45,8 @@ export type FlowChange = {
   merged?: Merged[];
   /** The hosts that get the touched data, and the exporters whose new topic loses a reader. Set on a few hosts of a wave. */
   next?: NextHost[];
+  /** Equal for the hosts that send to the same hosts and topics. */
+  route?: number;
   unread?: Omit<Link, "receiver">[];
   /** Those that were `unread` at first, and whose readers may have followed since. Never stored. */
   followed?: Omit<Link, "receiver">[];
@@ -70,6 +72,7 @@ export function changeBetween(before: Topology | undefined, after: Topology, kee
       processors.some((it) => it.id === id && it.settings === settings) ? id : [],
     ),
     abandoned: abandonedState(before?.keepers ?? [], after.keepers),
+    route: after.route,
     merged: mergedSeries(before?.series ?? [], after.series),
     draining: drainingIn(before?.keepers ?? []),
     turnsMetricsOff: !after.hasMetrics && before?.hasMetrics !== false,

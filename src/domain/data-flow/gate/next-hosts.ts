@@ -5,6 +5,7 @@ import { Ledger } from "../ledger.ts";
 import { findingsBehind, hasSent } from "../rules/next-fleet.ts";
 import { findInReport, isSending } from "../rules/reports.ts";
 import { RULES } from "../rules/table.ts";
+import { worsening } from "../rules/worsening.ts";
 import type { FlowSample } from "../summary.ts";
 import { keyOf } from "./apply-rules.ts";
 import { baselineOf, type Baseline } from "./baseline.ts";
@@ -13,8 +14,41 @@ import type { FlowChange, Link, NextHost } from "./flow-change.ts";
 import { startCheck, type FlowCheck, type NextCheck } from "./flow-check.ts";
 import { LATE_MS } from "./timing.ts";
 
-/** The first `senders` of a wave each have up to `next` hosts checked. `perFleet`: the most hosts that are searched. */
-export const LINK_LIMITS = { senders: 5, next: 50, perFleet: 100 } as const;
+/**
+ * In each period, the first `senders` with traffic of each route have their next hosts checked: `next` of them, and up
+ * to `added` more in each run. `perFleet`: the most configurations of a fleet that are parsed.
+ */
+export const LINK_LIMITS = { senders: 5, periodMs: 300_000, next: 50, added: 10, perFleet: 100 } as const;
+
+/** Every kind of link gets a checked host, which stands for those beyond the limit. `known`: those with a baseline. */
+export function chooseNextHosts<T extends { host: string; fleet: string; links: Link[] }>(
+  all: readonly T[],
+  known: readonly string[],
+): (T & { alike: string[] })[] {
+  const kinds = [...Map.groupBy(all, ({ fleet, links }) => JSON.stringify([fleet, links])).values()];
+  const most = all.length <= LINK_LIMITS.next ? Infinity : Math.ceil(LINK_LIMITS.next / kinds.length);
+  return kinds.flatMap((same) => {
+    const { checked = [], rest = [] } = Object.groupBy(same, ({ host }, at) =>
+      at < most || known.includes(host) ? "checked" : "rest",
+    );
+    return checked.map((it, at) => ({ ...it, alike: at === 0 ? rest.map(({ host }) => host) : [] }));
+  });
+}
+
+export const uncheckedHosts = (next: readonly NextHost[]): NextHost[] =>
+  next.flatMap(({ alike = [], ...like }) =>
+    alike.flatMap((host) => (next.some((it) => it.host === host) ? [] : { ...like, host })),
+  );
+
+/** `ends` has each host's last report before the change, and its latest. */
+export const worstOf = (hosts: readonly NextHost[], ends: Reports): NextHost[] =>
+  hosts
+    .map((it) => {
+      const [before, now] = ends.get(it.host) ?? [];
+      return { it, score: before === undefined || now === undefined ? 0 : worsening(before, now) };
+    })
+    .toSorted((a, b) => b.score - a.score)
+    .flatMap(({ it, score }, at) => (score > 0 && at < LINK_LIMITS.added ? it : []));
 
 /** The reports of other hosts, by UID. */
 export type Reports = ReadonlyMap<string, readonly FlowSample[]>;

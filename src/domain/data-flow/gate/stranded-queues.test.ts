@@ -22,6 +22,7 @@ test.each([
   ["fed", {}, [true]],
   ["fed", null, [true]],
   ["unread", {}, [true]],
+  ["unread", { id: "other" }, []],
   ["draining", {}, []],
   ["draining", { queueSize: 1, isBatching: true }, [false]],
   ["draining", { sent: 1 }, [false]],

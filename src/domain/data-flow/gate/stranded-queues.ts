@@ -70,7 +70,9 @@ export function undrainedOf(host: Stranding | null): Undrained[] {
   const report = decodeReport(host.latest?.report ?? "");
   const exporters = report === undefined || "unavailable" in report ? undefined : report.exporters;
   return unconfirmedOf(host).flatMap((queue) => {
-    const isFed = useOf(queue, host.config) === "fed";
+    const mayHaveIt =
+      queue.uses?.[host.config ?? ""] !== undefined || exporters?.some((it) => isSame(it, queue)) !== false;
+    const isFed = mayHaveIt && useOf(queue, host.config) === "fed";
     const mayHaveData = exporters?.some((it) => isSame(it, queue) && queueState(it) !== "idle") ?? true;
     return isFed || mayHaveData ? { signal: queue.signal, id: queue.id, isFed } : [];
   });

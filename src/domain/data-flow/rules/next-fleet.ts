@@ -5,6 +5,7 @@ import type { Link } from "../gate/flow-change.ts";
 import type { FlowCheck, GateFinding, NextCheck } from "../gate/flow-check.ts";
 import { LATE_MS } from "../gate/timing.ts";
 import { covers, exportedBy, PERIODS, type Ledger } from "../ledger.ts";
+import { FLOW_TIMING } from "../summary.ts";
 import { batchesMoreScrapes } from "./new-complaints.ts";
 import { outright, type Gauge, type Measure } from "./rule.ts";
 import type { Scene } from "./scene.ts";
@@ -34,11 +35,14 @@ export function nextFleets(scene: Scene & { check?: FlowCheck }): Gauge[] {
     const next = check.next?.[host];
     return next === undefined ? [] : all.map((link) => ({ link, next }));
   });
+  // Hosts beyond the limit report only once a minute.
+  const awaitsOthers =
+    change.next?.some((it) => it.alike?.length) === true && ledger.total.ms < 2 * FLOW_TIMING.restEveryMs;
   const gauges = [...Map.groupBy(links, ({ link }) => `${link.signal} ${link.exporter}`).values()].flatMap((same) => {
     const link = same[0]?.link;
     if (link === undefined || !hasSent(link, ledger)) return [];
     const found = same
-      .flatMap((it) => findingsBehind(it.link, it.next))
+      .flatMap((it) => findingsBehind(it.link, it.next).map((one) => ({ ...one, link: it.link })))
       .filter((it) => it.details?.complaint?.counter !== MERGED_POINTS || !batchesMoreScrapes(link.exporter, scene));
     const kind = (["lost", "failing"] as const).find((one) =>
       found.some((it) => it.result === one && it.recovery !== undefined),
@@ -46,16 +50,29 @@ export function nextFleets(scene: Scene & { check?: FlowCheck }): Gauge[] {
     const isEarly =
       ledger.total.ms < PERIODS * policy.windowMs &&
       same.some(({ next }) => !covers(next.accounts?.sum.windowMs ?? 0, policy.windowMs));
-    const isOpen = isEarly || found.some((it) => isTrouble(it) || it.rule === "component_complains");
-    return { ...gaugeAt(link, kind === undefined ? (isOpen ? OPEN : WORKS) : FAILS, kind), awaitMs: policy.maxWaitMs };
+    const isOpen = isEarly || awaitsOthers || found.some((it) => isTrouble(it) || it.rule === "component_complains");
+    const blamed = found.flatMap((it) => (it.result === kind ? it.link : []));
+    const surest = blamed.find((it) => !it.isAssumed) ?? blamed[0] ?? link;
+    return {
+      ...gaugeAt(surest, kind === undefined ? (isOpen ? OPEN : WORKS) : FAILS, kind),
+      awaitMs: policy.maxWaitMs,
+    };
   });
   const unread = (change.unread ?? []).map((it) => gaugeAt(it, FAILS, "unread"));
   const followed = (change.followed ?? []).map((it) => gaugeAt(it, WORKS, undefined));
   return [...new Map([...followed, ...gauges, ...unread].map((it) => [siteKey(it.site), it])).values()];
 }
 
-function gaugeAt({ signal, exporter: id }: Omit<Link, "receiver">, measure: Measure, next: Details["next"]): Gauge {
+function gaugeAt(
+  { signal, exporter: id, isAssumed }: Omit<Link, "receiver">,
+  measure: Measure,
+  next: Details["next"],
+): Gauge {
   const site: Site = { kind: "exporter", signal, id };
   const allowances = [{ of: "next_fleet", signal, component: id, drop: 1 } as const];
-  return { site, measure: () => measure, explain: () => ({ details: { next }, allowances }) };
+  return {
+    site,
+    measure: () => measure,
+    explain: () => ({ details: { next, ...(isAssumed && { isAssumed }) }, allowances }),
+  };
 }

@@ -151,6 +151,7 @@ const countServices = z
       "Makes the collectors count what they export by service, so that the data flow gate notices a lost service. " +
       "`{}` turns it on.",
   });
+const ADDRESS = /^(?:(?:[\w*.-]|\$\{env:\w+\})+|\[[\da-f:]+\])(?::\d{1,5})?$/;
 
 export const fleetSpec = z
   .strictObject({
@@ -177,6 +178,29 @@ export const fleetSpec = z
           "Fleets of other teams that may take this fleet's hosts with a higher priority, as names or " +
           "patterns with `*`. It has no effect unless the server's configuration defines teams.",
         examples: [["payments-db"], ["*"]],
+      }),
+    addresses: z
+      .array(
+        z
+          .string()
+          .max(260)
+          .regex(ADDRESS, "must be a host or variable with an optional port, such as otel.example.com:443"),
+      )
+      .max(100)
+      .optional()
+      .meta({
+        description:
+          "Load balancers and other names at which this fleet gets data, so that its losses hold the senders' rollouts. " +
+          "If omitted, the data flow gate guesses from names and ports; `[]` turns that off.",
+        examples: [["otel.example.com:443", "*.gateway.internal", "${env:GATEWAY}"]],
+      }),
+    sendsTo: z
+      .array(fleetPatterns.element)
+      .max(100)
+      .optional()
+      .meta({
+        description: "Fleets of other teams whose `addresses` count for this fleet, as names or patterns with `*`.",
+        examples: [["payments-gateway"]],
       }),
     blueprint: reference.meta({
       description: "The Blueprint that the agents' configuration is rendered from.",

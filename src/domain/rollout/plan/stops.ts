@@ -1,7 +1,7 @@
 /** A stop outlives its rollout: a later rollout that carries the stopped change starts paused (docs/guarantees.md). */
 import { kindOfHold, RULES, type BlockerKind } from "../blockers.ts";
 import { changesBetween, keepsAll, keptOf, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
-import { heldBy, holdsOf, pauseOf, type Pause, type Attribution, type Holds } from "../holds.ts";
+import { heldBy, holdsOf, pauseOf, protectsQueue, type Pause, type Attribution, type Holds } from "../holds.ts";
 import type { Ending, RolloutState } from "../phases.ts";
 import { ownGoodOf } from "./host-goal.ts";
 import type { PlanHost, WantedState } from "./plan-target.ts";
@@ -47,7 +47,9 @@ export function stopCauseOf(rollout: Stoppable): StopCause | null {
   const { state, holds, ending, endedBy } = rollout;
   const isInherited = (kind: BlockerKind): boolean => state !== "succeeded" && RULES[kind].inheritedBy !== "none";
   if (ending !== null && isInherited(ending)) return { at: "", by: "system", reason: "", ...endedBy, kind: ending };
-  const hold = heldBy(holds).find((one) => isInherited(kindOfHold(rollout, one)));
+  // Each rollout checks the queues again, and the same change is safe once they have drained.
+  const stops = heldBy(holds).filter((one) => one !== "data_flow" || !protectsQueue(holds.data_flow?.flow));
+  const hold = stops.find((one) => isInherited(kindOfHold(rollout, one)));
   const entry = hold && holds[hold];
   if (hold === undefined || entry === undefined)
     return rollout.hasFailedOnHosts ? { at: "", by: "system", reason: "", kind: "blocked" } : null;
