@@ -157,7 +157,6 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
       isSending = false;
       await sending;
       await expect.poll(() => accepted.filter((it) => !arrived.has(it)).length, { timeout: WAIT_MS }).toBe(0);
-      console.log("COUNT", accepted.length, arrived.size);
     },
     5 * WAIT_MS,
   );

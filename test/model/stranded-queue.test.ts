@@ -60,16 +60,16 @@ test.each(POLICIES)("%s the gate, a rename is held, and passes in two steps with
     };
   const settle = async () => {
     for (const minutes of [1, 3, 3]) await world.wait(minutes);
-    return [world.newest?.holds.data_flow?.flow ?? world.newest?.state, count(LAST)];
+    return [world.newest?.holds.data_flow?.flow ?? world.newest?.state, runs(host, LAST)];
   };
   await world.commit({ ...LAST, sections: renamed(), policy: policy ?? { waves: [REST] } });
-  expect(await settle()).toEqual(["queue_in_use", 0]);
+  expect(await settle()).toEqual(["queue_in_use", false]);
   await world.commit({ ...NEW, sections: renamed(DRAIN) });
-  expect([await settle(), await losses()]).toEqual([["succeeded", 0], []]);
+  expect([await settle(), await losses()]).toEqual([["succeeded", false], []]);
   await world.commit({ ...LAST, sections: renamed() });
-  expect(await settle()).toEqual(["undrained", 1]);
+  expect(await settle()).toEqual(["undrained", false]);
   rest = { sent: 0, queueSize: 0 };
-  expect([await settle(), await losses()]).toEqual([["succeeded", 2], []]);
+  expect([await settle(), await losses()]).toEqual([["succeeded", true], []]);
 });
 
 test.each(POLICIES)("%s the gate, resume gives the queue up, and the loss is reported", async (_, policy) => {
