@@ -4,6 +4,7 @@ import { decideOnRemovals, pendingRemovals, trafficOf } from "../data-flow/gate/
 import { changeBetween } from "../data-flow/gate/flow-change.ts";
 import { declaredAllowances, freezeFlowPolicy, type Allowance } from "../data-flow/gate/flow-policy.ts";
 import { streamsOf } from "../data-flow/gate/touched-streams.ts";
+import { withCounting } from "../data-flow/services/render.ts";
 import { topologyOf } from "../data-flow/topology.ts";
 import { configEffects } from "../forecast/config-effects.ts";
 import { dataFlow } from "../gitops/kinds/data-flow.ts";
@@ -71,4 +72,9 @@ test("only a resume or a declaration for that receiver confirms a new consumer g
 test("the watch report advises only the new names that keep the state", () => {
   const advice = findUpgradeEffects(edited(), "0.160.0", "0.161.0").map((it) => /\w+_\w+/.exec(it.advice)?.[0]);
   expect(advice).toEqual(["file_log", undefined, "prometheus_remote_write"]);
+});
+
+test("an exporter that only drains is no output, and its services are not counted", () => {
+  const config = { ...edited(), service: { pipelines: { logs: { receivers: ["nop"], exporters: ["otlphttp"] } } } };
+  expect([topologyOf(config).outputs, withCounting(config, { attributes: [], endpoint: "" })]).toEqual([[], config]);
 });

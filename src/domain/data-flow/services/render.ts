@@ -2,6 +2,7 @@
 import { isMap } from "../../agents/config-compare.ts";
 import { isConnector, pipelinesOf, writtenPipelines } from "../../collector/config.ts";
 import { COUNTING_NAME, isCounting } from "../../collector/counting.ts";
+import { onlyDrains } from "../../collector/stored-state.ts";
 import { valueAt } from "../../value-at.ts";
 import { isLocalExporter } from "../components.ts";
 import { SIGNALS, type Signal } from "../summary.ts";
@@ -87,7 +88,9 @@ function groupsOf(config: unknown): Group[] {
       const sends = exporters.some((one) => rowOf("exporters", one).sendsTo !== "nothing");
       // Nothing can be added to a list that a variable supplies.
       const isList = Array.isArray(valueAt(writtenPipelines(config), [id, "exporters"]));
-      return it.signal === signal && isList && sends ? { id, signal, exporters } : [];
+      return it.signal === signal && isList && sends && !onlyDrains(config, { id, ...it })
+        ? { id, signal, exporters }
+        : [];
     });
     const real = all.filter((it) => !it.exporters.every(isLocalExporter));
     return real.length > 0 ? real : all;
