@@ -27,4 +27,10 @@ test.each([
   const { fleet, state } = must(world.newest);
   const answer = admit(await readSamplingFacts(database.pool, fleet, canary.uid, new Date(world.clock.ms())));
   expect([state, canary.config?.batch, answer.is === "waits" ? answer.code : answer.is]).toEqual(expected);
+  // The sample's reloads reset the counters, which must neither lift the hold nor revert the host.
+  for (const minutes of [1, 11]) {
+    canary.startedMs = world.clock.ms();
+    await world.wait(minutes);
+    expect([world.newest?.state, canary.config?.batch]).toEqual(expected.slice(0, 2));
+  }
 });
