@@ -63,11 +63,7 @@ const MIN_SURVIVORS = 30;
 export function compareStream(observed: Observed, context: Context): StreamForecast {
   const { id, oldId, signal, routes, own, all } = observed;
   const stream = { id, oldId, signal };
-  if (routes.before === undefined || routes.after === undefined) {
-    const trend = routes.after === undefined ? "removed" : "added";
-    const gone = realNames([...all.before.services.keys()], own.before);
-    return { ...stream, trend, isBuiltIn: false, lost: [...own.before.services.keys()], gone, findings: [] };
-  }
+  if (routes.before === undefined || routes.after === undefined) return addedOrRemoved(observed);
   const stepsOn = (side: "before" | "after"): Step[] =>
     (routes[side]?.steps ?? []).flatMap((step) => context.steps[side].get(step) ?? []);
   const steps = { before: stepsOn("before"), after: stepsOn("after") };
@@ -113,10 +109,7 @@ export function compareStream(observed: Observed, context: Context): StreamForec
     ...(noFigure !== undefined && (context.hasFile || own.before.items >= MIN_ITEMS) && { noFigure }),
     ...(isRough && { rough: own.after.items / own.before.items - 1 }),
     lost: own.before.items === 0 ? [] : lostServices(compare(own)),
-    gone: realNames(
-      [own, all].flatMap((it) => goneServices(compare(it))),
-      own.before,
-    ),
+    gone: realNames([...goneServices(compare(own)), ...goneServices(compare(all))], own.before),
     findings: [
       ...findings,
       ...(unseen.length > 0 && hasOwn ? [maskedValues(unseen, signal)] : []),
@@ -124,6 +117,12 @@ export function compareStream(observed: Observed, context: Context): StreamForec
       ...(figures === undefined && isResampled && trend !== "none" ? [samplingChanged(signal)] : []),
     ],
   };
+}
+
+function addedOrRemoved({ id, oldId, signal, routes, own, all }: Observed): StreamForecast {
+  const trend = routes.after === undefined ? "removed" : "added";
+  const gone = realNames([...all.before.services.keys()], own.before);
+  return { id, oldId, signal, trend, isBuiltIn: false, lost: [...own.before.services.keys()], gone, findings: [] };
 }
 
 /** The built-in service stands for the user's services, unless the user's sample names some. */
