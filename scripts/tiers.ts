@@ -101,7 +101,7 @@ const LATE_PARTS: Readonly<Record<string, Part>> = {
     "integration",
     "automation/notifications releases/version-choice rollouts/catch-up rollouts/rollback-archives rollouts/rollout-histories rollouts/rollout-principals rollouts/rollout-story",
   ),
-  "late-hosts": part("host", "first-config version-with-config"),
+  "late-hosts": part("host", "first-config services version-with-config"),
   "late-enrollment": part("host", "enrollment first-install preflight"),
   "late-faults": part(
     "interop",
@@ -136,7 +136,7 @@ const SLOW_PARTS: Readonly<Record<string, Part>> = {
   "slow-pages": part("browser", "add-host artifacts audit frame git tokens"),
   "slow-flow": part("browser", "real-flow"),
   "slow-packages": part("e2e", "debian-packages npm-package release-files"),
-  "slow-collectors": part("interop", "pipeline-guide real-fleet real-pod"),
+  "slow-collectors": part("interop", "pipeline-guide pod-services real-fleet real-pod"),
   "slow-git": part(
     "integration",
     "access/teams-generated automation/automation-examples git/commit-wait git/git-host-statuses git/gitops-remotes",

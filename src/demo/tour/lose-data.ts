@@ -1,7 +1,7 @@
 /** A chapter of the tour: a configuration is valid and healthy but loses data, and gets no further than the canary. */
 import { join } from "node:path";
 import type { z } from "zod";
-import type { agentFlow } from "../../domain/api-schemas/data-flow.ts";
+import type { agentFlow, fleetFlow } from "../../domain/api-schemas/data-flow.ts";
 import { editYaml } from "../stage/repository.ts";
 import { describeRollout, FLEET, FLEET_FILE, rolloutCount, type Tour } from "./parts.ts";
 
@@ -10,6 +10,12 @@ export async function loseData(tour: Tour, n: number): Promise<void> {
   const { facts, api, stage } = tour;
   facts.chapter("A filter drops every metric: the collector is healthy, but the data flow gate stops it at the canary");
   await facts.until("the demo hosts deliver metrics", () => areDelivering(tour));
+  await facts.until("the fleet lists the services that its hosts count", async () => {
+    const { services } = await api.get<z.output<typeof fleetFlow>>(`/api/v1/fleets/${FLEET}/flow`);
+    return services?.items.some(
+      ({ name, hosts }) => name === "audit" && hosts === stage.hosts.length + stage.simulated,
+    );
+  });
   await stage.repository.commit("Filter noisy metrics", addFilter);
   await facts.until("the threshold paused the rollout", async () => (await api.rollout(FLEET, n)).holds.threshold, {
     seen: () => describeRollout(tour, n),

@@ -18,6 +18,8 @@ import { UPDATER } from "../processes/updater-scripts.ts";
 export type PodOptions = {
   name: string;
   image: Release;
+  /** Replaces the binary of that release. */
+  collector?: string;
   /** `ws://host:port`. */
   origin: string;
   token: string;
@@ -137,7 +139,7 @@ export class Pod {
     };
   }
 
-  private async writeFiles({ image, origin, token, fallback, settings }: PodOptions): Promise<void> {
+  private async writeFiles({ image, collector, origin, token, fallback, settings }: PodOptions): Promise<void> {
     const { folder } = this;
     const places = {
       "wss://fleet.example.com": origin,
@@ -155,11 +157,14 @@ export class Pod {
       await writeFile(join(folder, name), text);
     };
     await mkdir(join(folder, "image"));
-    await copyFile(await buildCollector(image), join(folder, "image/otelcol-contrib"));
+    await copyFile(collector ?? (await buildCollector(image)), join(folder, "image/otelcol-contrib"));
     await writeFile(join(folder, "token"), `${token}\n`, { mode: 0o600 });
     if (fallback !== undefined) await writeFile(join(folder, "fallback.yaml"), fallback);
     await place("base.yaml", {});
-    await place("supervisor.yaml", { "agent.args": metricsArgs(await lowPort()) });
+    await place("supervisor.yaml", {
+      "agent.args": metricsArgs(await lowPort()),
+      "agent.env.MYRIARCH_COUNTS_PORT": String(await lowPort()),
+    });
     await place("updater.yaml", {
       "server.tokenFile": join(folder, "token"),
       "container.readiness": { listen: `127.0.0.1:${this.probePort}`, drainDelay: "2s" },
