@@ -6,7 +6,7 @@ import { complaintIn } from "../../src/domain/data-flow/complaint-log.ts";
 import { RULES } from "../../src/domain/data-flow/rules/table.ts";
 import { configEffects } from "../../src/domain/forecast/config-effects.ts";
 import { mentioning } from "../support/mentioning.ts";
-import { laterWaves, readRecordings, type Recording, type RecordingSet } from "./recording.ts";
+import { laterWaves, readRecordings, type Recording } from "./recording.ts";
 import { nameOf, replay, type Verdict } from "./replay.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/scorecard.md", import.meta.url));
@@ -18,7 +18,7 @@ const RECORDINGS = {
 
 type Result = Recording & Verdict;
 const replayed: Record<string, Result[]> = {};
-const resultsOf = (set: RecordingSet, phase = 0): Result[] =>
+const resultsOf = (set: keyof typeof RECORDINGS, phase = 0): Result[] =>
   (replayed[`${set} ${phase}`] ??= RECORDINGS[set].map((it) => ({ ...it, ...replay(it, phase) })));
 
 function scoreOf(results: readonly Result[]) {

@@ -74,7 +74,7 @@ const grpcServer = (store: Store): Http2Server =>
     }),
   );
 
-function onBody(request: Readable, handle: (body: Buffer) => void): void {
+export function onBody(request: Readable, handle: (body: Buffer) => void): void {
   const chunks: Buffer[] = [];
   request.on("data", (chunk: Buffer) => chunks.push(chunk));
   request.on("end", () => handle(Buffer.concat(chunks)));

@@ -5,16 +5,23 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import type { Config } from "./scenario.ts";
+import { rendered } from "./counts.ts";
+import type { Base, Config } from "./scenario.ts";
 
 /** Matches the time that the supervisor waits before it kills a collector. */
 const STOP_GRACE_MS = 10_000;
 
 /** `address` is the host's own loopback address, so that all hosts can use the same ports. The change installs `upgrade`. */
-export type Machine = { binary: string; upgrade?: string; address: string; folder: string };
+export type Machine = Pick<Base, "countsServices"> & {
+  binary: string;
+  upgrade?: string;
+  address: string;
+  folder: string;
+};
 
-function writeConfig({ address, folder }: Machine, config: Config): string {
-  const text = JSON.stringify(config).replaceAll(/127\.0\.0\.1|0\.0\.0\.0|localhost/g, address);
+function writeConfig(machine: Machine, config: Config): string {
+  const { address, folder } = machine;
+  const text = JSON.stringify(rendered(machine, config)).replaceAll(/127\.0\.0\.1|0\.0\.0\.0|localhost/g, address);
   writeFileSync(join(folder, "config.json"), text);
   return "--config=config.json";
 }

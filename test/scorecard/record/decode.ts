@@ -4,6 +4,8 @@ import protobuf from "protobufjs";
 export type Item = {
   stream: string;
   time: number;
+  /** The `service.name`, or the label `job`. */
+  service?: string | undefined;
   /** Set if the backend can see the item more than once. It then counts the highest `total` of each key. */
   key?: string;
   total?: number;
@@ -18,9 +20,15 @@ const timeOf = (nanos: Buffer | undefined): number => Number((nanos?.readBigUInt
 export function otlpItems(signal: string, message: Buffer): Item[] {
   return fields(message, 1).flatMap((resource) => {
     const items = itemsOf(signal, resource);
-    for (const item of items) item.bytes = resource.length / items.length;
+    const service = valueOf(fields(resource, 1, 1), "service.name", 2, 1);
+    for (const item of items) Object.assign(item, { service, bytes: resource.length / items.length });
     return items;
   });
+}
+
+function valueOf(pairs: readonly Buffer[], key: string, ...path: number[]): string | undefined {
+  const pair = pairs.find((it) => String(fields(it, 1)[0]) === key);
+  return pair && fields(pair, ...path)[0]?.toString();
 }
 
 function itemsOf(signal: string, resource: Buffer): Item[] {
@@ -53,15 +61,17 @@ function pointsOf(metric: Buffer): Item[] {
 export const remoteWriteItems = (compressed: Buffer): Item[] =>
   fields(unsnappy(compressed), 1).flatMap((series) => {
     const labels = fields(series, 1, 2); // sorted, so the metric's name is first
+    const service = valueOf(fields(series, 1), "job", 2);
     return fields(series, 2, 2).map((varint) => {
       const time = varint.reduceRight((sum, byte) => sum * 128 + (byte & 127), 0);
-      return { stream: streamOf(labels[0]), time, key: `${labels.join()} ${time}` };
+      return { stream: streamOf(labels[0]), service, time, key: `${labels.join()} ${time}` };
     });
   });
 
 export const scrapedItems = (text: string): Item[] =>
   Array.from(text.matchAll(/^\w+\{.*\} (\S+)$/gm), ([line, value]) => ({
     stream: streamOf(line),
+    service: /[{,]job="(.*?)"/.exec(line)?.[1],
     time: Number(value),
     key: line,
   }));

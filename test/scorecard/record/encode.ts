@@ -16,7 +16,8 @@ const USUAL_ATTRIBUTES = {
 };
 const CUMULATIVE = 2;
 
-export const lineOf = ({ stream }: Source, { time }: Batch): string => `${stream} ${time} request handled`;
+export const lineOf = (source: Source, { time }: Batch): string =>
+  `${source.stream} ${time} ${source.text ?? "request handled"}`;
 
 /** Each statsd line of a minute has its own name, so that it becomes one point. */
 export const datagramOf = (source: Source, batch: Batch, at: number): string =>
@@ -38,7 +39,11 @@ export const entryOf = (source: Source, batch: Batch): string =>
 /** An export request. The three signals use the same field numbers for the resource, the scope and the items. */
 export function requestOf(source: Source, batch: Batch): Buffer {
   const write = source.kind === "spans" ? spansOf : source.kind === "logs" ? logsOf : metricOf;
-  const resource = field(1, attributes(1, { "service.name": source.stream }));
+  const { service = source.stream } = source;
+  const resource = field(
+    1,
+    attributes(1, { ...(service !== null && { "service.name": service }), ...source.resource }),
+  );
   return field(1, resource, field(2, Buffer.concat(write(source, batch))));
 }
 

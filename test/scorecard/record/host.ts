@@ -8,6 +8,7 @@ import type { HostRecording } from "../recording.ts";
 import { PORTS, startBackend } from "./backend.ts";
 import { randomOf, repeat } from "./clock.ts";
 import { startCollector, type Machine, type Running } from "./collector.ts";
+import { receiveCounts } from "./counts.ts";
 import { scrapedItems, type Item } from "./decode.ts";
 import type { Config, Scenario } from "./scenario.ts";
 import { REMOTE_ADDRESS, type Destination } from "./sender.ts";
@@ -76,6 +77,7 @@ export class Host implements Destination {
     this.#config = config;
     const { binary, upgrade = binary } = this.#machine;
     const machine = { ...this.#machine, binary: config === this.#before ? binary : upgrade };
+    if (machine.countsServices) this.recording.services ??= await receiveCounts(this.address);
     this.#running = await startCollector(machine, config, (line) => {
       if (RELEVANT.test(line)) this.recording.logLines.push({ atMs: Date.now(), line });
     });

@@ -1,6 +1,7 @@
 /**
  * Records the scorecard's scenarios with real collectors, in about 32 minutes. Needs Linux and Go. The set `pipelines`
- * takes 47 minutes, and also needs Prometheus, Java, Maven and systemd-journal-remote.
+ * takes 47 minutes, and also needs Prometheus, Java, Maven and systemd-journal-remote. `held-out-2` takes 44 minutes,
+ * 24 of them before the change, and needs the first three.
  * - `--before 6 --after 9` sets the minutes before and after the change. The defaults are 12 and 17.
  * - `--missing` skips the scenarios that already have a recording.
  * - `--smoke` runs for two minutes and saves nothing. That is too short for sparse traffic, late refusals, senders that
@@ -23,6 +24,7 @@ import { KAFKA } from "./backend.ts";
 import { FULL, SMOKE, startRound } from "./round.ts";
 import { MINUTE, type Scenario } from "./scenario.ts";
 import { HELD_OUT } from "./scenarios/held-out.ts";
+import { HELD_OUT_2 } from "./scenarios/held-out-2/all.ts";
 import { PIPELINES } from "./scenarios/pipelines.ts";
 import { REAL_BACKENDS } from "./scenarios/real-backends.ts";
 import { TUNING } from "./scenarios/tuning.ts";
@@ -39,16 +41,22 @@ const { values, positionals } = parseArgs({
   },
 });
 const [set, ...names] = positionals;
-if (set !== "tuning" && set !== "held-out" && set !== "pipelines")
+if (set !== "tuning" && set !== "held-out" && set !== "held-out-2" && set !== "pipelines")
   fail(
-    "usage: npm run scorecard:record -- tuning|held-out|pipelines [name…] [--missing] [--before N] [--after N] [--smoke]",
+    "usage: npm run scorecard:record -- tuning|held-out|held-out-2|pipelines [name…] [--missing] [--before N] [--after N] [--smoke]",
   );
-const all = { tuning: TUNING, "held-out": HELD_OUT, pipelines: [...PIPELINES, ...REAL_BACKENDS] }[set];
+const all = {
+  tuning: TUNING,
+  "held-out": HELD_OUT,
+  "held-out-2": HELD_OUT_2,
+  pipelines: [...PIPELINES, ...REAL_BACKENDS],
+}[set];
 const named = names.map((name) => all.find((it) => it.name === name) ?? fail(`${set} has no scenario "${name}"`));
 const chosen = (named.length > 0 ? named : all).filter(
   ({ name }) => !values.missing || !existsSync(fileOf(folderOf(set), name)),
 );
-const usual = values.smoke ? SMOKE : FULL;
+// A service that sends every few minutes needs a longer past.
+const usual = values.smoke ? SMOKE : set === "held-out-2" ? { ...FULL, beforeMs: 24 * MINUTE } : FULL;
 const timing = {
   ...usual,
   beforeMs: msOf(values.before) ?? usual.beforeMs,
@@ -106,7 +114,8 @@ function save(target: string, recording: Recording): void {
 }
 
 function check({ name, intent }: Scenario, { truth, harm }: Recording): void {
-  const figure = (it: Delivery): string => `${it.delivered}/${it.offered} ${bytesPerItem(it)?.toFixed(0) ?? "-"} B`;
+  const figure = (it: Delivery): string =>
+    `${it.delivered}/${it.offered}${it.misnamed ? ` (${it.misnamed} misnamed)` : ""} ${bytesPerItem(it)?.toFixed(0) ?? "-"} B`;
   const figures = truth.map(({ stream, before, after }) => `${stream} ${figure(before)} → ${figure(after)}`);
   console.log(`${name}: ${intent}, harm ${harm} (${figures.join("; ")})`);
   if (values.smoke) return;

@@ -50,3 +50,27 @@ export const during =
     const countAt = pattern(random);
     return (second) => (second * 1_000 >= fromMs && second * 1_000 < toMs ? countAt(second) : 0);
   };
+
+/** A rate that drifts over minutes, mostly between two thirds and one and a half times its usual level. */
+export const drifting =
+  (rate: number): Pattern =>
+  (random) => {
+    let level = 0.6 * (random() - 0.5);
+    return (second) => {
+      level = 0.997 * level + 0.06 * (random() - 0.5);
+      return even(rate * Math.exp(level))(random)(second);
+    };
+  };
+
+/** Collects the items and sends them at intervals, as an SDK does. */
+export const buffered =
+  (pattern: Pattern, everySeconds: number): Pattern =>
+  (random) => {
+    const countAt = pattern(random);
+    let waiting = 0;
+    return (second) => {
+      const count = waiting + countAt(second);
+      waiting = second % everySeconds === 0 ? 0 : count;
+      return count - waiting;
+    };
+  };

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { relativeTo, type Recording } from "../recording.ts";
 import { validate, type Machine } from "./collector.ts";
+import { rendered } from "./counts.ts";
 import { recordPool, sizeOf } from "./pool.ts";
 import { MINUTE, type Base, type Scenario } from "./scenario.ts";
 import { recordCanary, recordComparisonHost, type Result, type Schedule } from "./single.ts";
@@ -32,11 +33,11 @@ export async function startRound(
   { binary, next, folder, timing }: Round,
 ): Promise<Map<Scenario, Promise<Recording>>> {
   let machines = 0;
-  const newMachine = (scenario?: Scenario): Machine => {
+  const newMachine = ({ base, isUpgrade }: Pick<Scenario, "base" | "isUpgrade">): Machine => {
     const address = `127.1.${++machines >> 8}.${machines & 255}`;
     mkdirSync(join(folder, address));
-    const software = { binary: scenario?.base.isNext ? next : binary, ...(scenario?.isUpgrade && { upgrade: next }) };
-    return { ...software, address, folder: join(folder, address) };
+    const software = { binary: base.isNext ? next : binary, ...(isUpgrade && { upgrade: next }) };
+    return { ...software, countsServices: base.countsServices ?? false, address, folder: join(folder, address) };
   };
   await validateAll(newMachine, scenarios);
 
@@ -56,7 +57,7 @@ export async function startRound(
   const running = shared.map((base, at) => ({
     base,
     recorded: recordComparisonHost(
-      newMachine(),
+      newMachine({ base }),
       `control ${at}`,
       base,
       scheduleOf(first + at * STAGGER_MS, lastChange),
@@ -117,8 +118,8 @@ function recordingOf(scenario: Scenario, schedule: Schedule, result: Result): Re
     name,
     description,
     traffic: base.traffic,
-    before: base.config,
-    after,
+    before: rendered(base, base.config),
+    after: rendered(base, after),
     ...(isUpgrade && { isUpgrade }),
     startedMs: started - schedule.change,
     endMs: schedule.end - schedule.change,
@@ -128,7 +129,9 @@ function recordingOf(scenario: Scenario, schedule: Schedule, result: Result): Re
     ...((idleCanary !== undefined || pool?.canary === "idle") && { isCanaryIdle: true }),
     ...(busy && { busy: { ...relativeTo(schedule, busy.canary), startedMs: busy.started - schedule.change } }),
     ...(readers &&
-      base.topic && { next: { config: base.topic.other, hosts: readers.map((it) => relativeTo(schedule, it)) } }),
+      base.topic && {
+        next: { config: rendered(base, base.topic.other), hosts: readers.map((it) => relativeTo(schedule, it)) },
+      }),
     ...(dataFlow !== undefined && { dataFlow }),
     truth,
     harm: harmOf(truth, scenario.mayGrowBytes),

@@ -10,6 +10,7 @@
  *
  * The backend finds the stream in the first word of a span name, metric name or log line, and a line's time in its
  * second word. A change must leave those words alone. Host metrics are the stream `system`, and span metrics `calls`.
+ * On a host that counts by service, an item arrives only if it also has the name of its service.
  */
 import type { Recording } from "../recording.ts";
 
@@ -39,6 +40,12 @@ export type Source = {
    * (RFC 5424) and `statsd` use UDP, and the other kinds OTLP.
    */
   kind: "spans" | "logs" | "gauges" | "counters" | "file" | "journal" | "syslog" | "statsd";
+  /** The service name, if it is not the stream. `null` for data without one. */
+  service?: string | null;
+  /** OTLP only: further resource attributes. */
+  resource?: Record<string, string>;
+  /** Logs only: the rest of each line. */
+  text?: string;
   /** Files only: the collector may not read it. */
   isUnreadable?: boolean;
   /** Statsd only: what follows the value. Defaults to `g`. */
@@ -62,7 +69,7 @@ export type Source = {
   instances?: number;
 };
 
-/** A Prometheus endpoint. Its series should arrive while the receiver `prometheus` has a job named like its stream. */
+/** A Prometheus endpoint. Its series should arrive once the receiver `prometheus` has a job named like its stream. */
 export type Target = {
   stream: string;
   port: number;
@@ -87,6 +94,8 @@ export type Base = {
   topic?: Topic;
   /** The host runs the next version of the collector from the start. */
   isNext?: boolean;
+  /** The recorder adds the counting by service to all configurations, and receives the counts like an updater. */
+  countsServices?: boolean;
   /** Defaults to `["system"]`. */
   hostMetricsArriveAs?: Arrivals;
 };
@@ -133,11 +142,13 @@ export type Options = {
    * `{ checkout: ["checkout"] }` retires the second vendor, and `{ checkout: { checkout: 0.5 } }` samples on purpose.
    */
   arrivesAfter?: Record<string, Arrivals>;
+  /** The new service names by stream, if the change is meant to rename them. */
+  namesAfter?: Record<string, string>;
   /** The change is meant to make items larger. */
   mayGrowBytes?: boolean;
   /**
    * Fields that the change's author adds to the policy's `dataFlow`. They do not affect the harm. `expected` is a list
-   * of `{ exporter: ID | receiver: ID, signal?: "logs", drop: "100%" | growth: "100%" }`.
+   * of `{ exporter: ID | receiver: ID | service: NAME, signal?: "logs", drop: "100%" | growth: "100%" }`.
    */
   dataFlow?: Record<string, unknown>;
 };

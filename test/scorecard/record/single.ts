@@ -6,7 +6,7 @@ import { until } from "./clock.ts";
 import type { Machine } from "./collector.ts";
 import { streamOf } from "./decode.ts";
 import { Host } from "./host.ts";
-import type { Base, Scenario } from "./scenario.ts";
+import type { Base, Config, Scenario } from "./scenario.ts";
 import { pointsDue, serveTarget } from "./target.ts";
 import { openTraffic } from "./traffic.ts";
 import { Ledger } from "./truth.ts";
@@ -64,7 +64,7 @@ export async function recordCanary(machine: Machine, scenario: Scenario, schedul
   for (const { labels, times } of (await store?.stored('{job!=""}')) ?? []) {
     const [stream, series] = [streamOf(labels["__name__"]), JSON.stringify(labels)];
     ledger.deliver(
-      times.map((time) => ({ stream, time, key: `${series} ${time}` })),
+      times.map((time) => ({ stream, service: labels["job"], time, key: `${series} ${time}` })),
       host.address,
     );
   }
@@ -73,7 +73,8 @@ export async function recordCanary(machine: Machine, scenario: Scenario, schedul
   ledger.offerScrapes(host.started, drained);
   for (const it of targets) {
     ledger.offer(it, firstStarted, pointsDue(it, base.config, firstStarted, change));
-    ledger.offer(it, host.started, pointsDue(it, after, host.started, drained));
+    const due = (config: Config): number => pointsDue(it, config, host.started, drained);
+    ledger.offer(it, host.started, due(after) || due(base.config));
   }
   return { canary: host.recording, controls: [], started: host.started, truth: ledger.truth() };
 }

@@ -61,7 +61,7 @@ export class Ledger {
   }
 
   deliver(items: readonly Item[], host: string): void {
-    for (const { stream, time, key, total = 1, bytes } of items) {
+    for (const { stream, service, time, key, total = 1, bytes } of items) {
       const id = key === undefined ? undefined : `${host} ${stream} ${key}`;
       const last = id === undefined ? 0 : (this.#totals.get(id) ?? 0);
       // A cumulative total falls when its collector restarts.
@@ -69,6 +69,10 @@ export class Ledger {
       const entry = this.#entry(stream, id === undefined ? this.#countedAt(stream, time) : time);
       if (id !== undefined) this.#totals.set(id, total);
       if (entry === undefined || total <= counted) continue;
+      if (this.#isMisnamed(stream, service)) {
+        entry.misnamed = (entry.misnamed ?? 0) + total - counted;
+        continue;
+      }
       if (id === undefined && bytes !== undefined) entry.bytes = (entry.bytes ?? 0) + bytes;
       entry.delivered += total - counted;
       if (stream !== SCRAPED) continue;
@@ -81,6 +85,16 @@ export class Ledger {
     return [...this.#streams.values()]
       .filter(({ before, after }) => before.offered + after.offered + after.delivered > 0)
       .map(({ stream, before, after }) => ({ stream, before: rounded(before), after: rounded(after) }));
+  }
+
+  #isMisnamed(arrivedAs: string, name: string | undefined): boolean {
+    const { base, namesAfter } = this.#scenario;
+    const [stream = ""] = arrivedAs.split("@");
+    const isOwn = (it: { stream: string }): boolean => it.stream === stream;
+    const source: Pick<Source, "stream" | "service"> | undefined =
+      base.sources.find(isOwn) ?? base.targets?.find(isOwn);
+    if (!base.countsServices || source === undefined || source.service === null) return false;
+    return name !== ((this.#hasStopped ? namesAfter?.[stream] : undefined) ?? source.service ?? stream);
   }
 
   /** Two kinds of older items count against the change: those that are read again, and retries of an unwanted stream. */
@@ -108,9 +122,9 @@ function scrapeIntervalMs(config: Config): number {
   return parseInt(interval) * (interval.endsWith("m") ? MINUTE : 1_000);
 }
 
-const rounded = ({ offered, delivered, bytes }: Delivery): Delivery => ({
+const rounded = ({ offered, bytes, ...counts }: Delivery): Delivery => ({
   offered: Math.round(offered),
-  delivered,
+  ...counts,
   ...(bytes !== undefined && { bytes: Math.round(bytes) }),
 });
 
