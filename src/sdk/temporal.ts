@@ -19,6 +19,8 @@ export type ControlRequest = {
   reason?: string;
   /** For `approve`. Set it, so that a late approval cannot approve the next wave. */
   wave?: string;
+  /** For `resume`: the services whose loss is intended. */
+  acceptLoss?: string[];
 };
 export type ControlResult = { changed: boolean; state: Progress["state"] | (string & {}); message: string };
 

@@ -212,6 +212,36 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     expect(world.api.calls).toHaveLength(3);
   });
 
+  it("shows a lost service as text, and accepts only the selected names", async () => {
+    const { page } = await borrowTab(world);
+    const lost = ["<b>audit</b>", "billing"];
+    const items = lost.map((name) => ({
+      name,
+      signal: "logs",
+      state: "silent",
+      label: "Silent",
+      before: 2,
+      after: 0,
+      hosts: 1,
+    }));
+    const more = { services: { message: "Two are silent.", lost, hosts: 1, total: 2, items }, warnings: ["a trap"] };
+    await page.route("**/api/v1/rollouts/edge-us/9", async (route) => {
+      const json = (await (await route.fetch()).json()) as object;
+      await route.fulfill({ json: { ...json, ...more } });
+    });
+    await page.goto(`${world.base()}${PAUSED[0]}`);
+    await page.getByRole("row", { name: "<b>audit</b>" }).waitFor();
+    await openAction(page, "Resume");
+    const dialog = page.getByRole("dialog", { name: "Resume edge-us #9" });
+    expect(await dialog.innerText()).toEqual(mentioning("Two are silent.", "a trap"));
+    await dialog.getByRole("checkbox", { name: "<b>audit</b>" }).check();
+    await dialog.getByLabel("Reason").fill("retired");
+    await button(dialog, "Resume").click();
+    await actionResult(page, "Resume", "accepted").waitFor();
+    expect(world.api.calls).toMatchObject([{ control: "resume", input: { acceptLoss: ["<b>audit</b>"] } }]);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  });
+
   it("previews the rollback of a fleet, and sends the previewed rollout", async () => {
     const { page } = await open("/fleets/demo", "Desired version");
     const sent: unknown[] = [];

@@ -110,6 +110,8 @@ test.each([true, false])("an accepted drop is not held again, nor is its repair 
   await change(REPAIRED, [], { waves: [{ name: "canary", upTo: 1, bake: "5m" }] });
   await pass(10);
   expect(standing(REPAIRED)).toEqual(["succeeded", 3]);
+  const pasts = await database.pool.query("select from flow_checks where n > 0 and baseline ? 'services'");
+  expect(pasts.rowCount).toBe(isCounting ? 3 : 0);
 });
 
 test("a declared total does not accept a service, also on one host of a wave that tolerates failures", async () => {

@@ -24,6 +24,7 @@ import {
 import { readFlowSamples, readLatestFlow } from "../../store/data-flow/flow-reports.ts";
 import { watchFlow } from "../../store/data-flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
+import { forgetServicePasts } from "../../store/data-flow/flow-services.ts";
 
 export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>
   watchFlow(db, hosts, { forMs: 60_000, everyMs });
@@ -48,6 +49,11 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
     const baseline = past && chooseBaseline(fresh, past, nowMs);
     return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host), accepted?.get(host)) };
   });
+  await forgetServicePasts(
+    tx,
+    row,
+    hosts.filter((it) => pasts.get(it)?.earlier?.baseline?.services !== undefined),
+  );
   await insertChecks(tx, row, checks, now);
   if (row.wave === null) return;
   const wave = { fleet: row.fleet, n: row.n, k: row.wave };

@@ -89,3 +89,16 @@ export async function readServiceResults(
     checked: rows[0]?.checked ?? 0,
   };
 }
+
+/** Only a host's latest check needs more than its results. Call it before these hosts get their new checks. */
+export async function forgetServicePasts(db: Db, { fleet, n }: RolloutName, hosts: readonly string[]): Promise<void> {
+  if (hosts.length === 0) return;
+  await db.query(
+    `update flow_checks f set baseline = f.baseline - 'services',
+        status = f.status #- '{accounts,sum,services}' #- '{accounts,excused,services}' #- '{verdictWindow,services}'
+       from (select h.host, (select n from flow_checks where host = h.host and fleet = $1 and n between 1 and $2 - 1
+                order by offered_at desc limit 1) as n from unnest($3::uuid[]) h(host)) x
+      where (f.fleet, f.n, f.host) = ($1, x.n, x.host) and f.baseline ? 'services'`,
+    [fleet, n, hosts],
+  );
+}

@@ -137,6 +137,7 @@ describe("top-level control commands", () => {
   );
   it.each([
     ["skip-window demo/1 --reason CVE", { control: "skip-window", input: { reason: "CVE" } }],
+    ["resume demo/1 --accept-loss a --accept-loss b", { control: "resume", input: { acceptLoss: ["a", "b"] } }],
     ["retry demo/1 --reapply", { control: "retry", input: { reapply: true } }],
   ])("%s sends the control with its options", async (command, call) => {
     expect((await run(command)).code).toBe(0);

@@ -15,6 +15,8 @@ import { eventually } from "../../support/eventually.ts";
 import { createRolloutWorld, type World } from "../../support/worlds/rollout-world.ts";
 import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { CONTINUE_AFTER_SIGNALS } from "../../../src/workflows/controls.ts";
+import { freezeFlowPolicy } from "../../../src/domain/data-flow/gate/flow-policy.ts";
+import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
 
 const { ResetReapplyExcludeType, ResetReapplyType } = proto.temporal.api.enums.v1;
 type HistoryEvent = temporal.api.history.v1.IHistoryEvent;
@@ -379,6 +381,46 @@ test("unknown, reserved and undecodable signals are refused; extra keys are reco
   ]);
   expect(JSON.stringify(all)).not.toContain("s3cret");
   expect(await isPaused()).toBe(true);
+});
+
+test("the API and a signal accept a lost service only by its name", async () => {
+  await startRollout();
+  const lose = async (name: string): Promise<void> => {
+    const hold = { threshold: { at: new Date().toISOString(), by: "system", reason: "lost" } };
+    const services = [{ signal: "logs", name, state: "silent", basis: "count", drop: 1, before: 1, after: 0 }];
+    await world.pool.query(
+      `with checked as (insert into flow_checks (fleet, n, host, wave, offered_at, state, status)
+           select fleet, n, host, 0, now(), 'regressed', $2 from attempts where fleet = $1 and n = 1 and phase = 'succeeded'
+           on conflict (fleet, n, host) do update set status = excluded.status)
+       update rollouts set holds = $3, policy = policy || $4 where fleet = $1 and n = 1`,
+      [world.fleet, { says: "", allowances: [], services }, hold, { dataFlow: freezeFlowPolicy(dataFlow.parse({})) }],
+    );
+  };
+  const resume = (acceptLoss: string[]) =>
+    createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 60_000 }).control(
+      world.fleet,
+      1,
+      "resume",
+      { reason: "retired", acceptLoss },
+      "ana",
+      randomUUID(),
+    );
+  await send("approve");
+  await waitsAt(1);
+  await lose("audit");
+  await expect(resume(["shop"])).rejects.toMatchObject({ code: "service_loss_not_accepted" });
+  await resume(["audit"]);
+  await lose("billing");
+  await send("resume");
+  await workflow().signal("resume", { reason: "retired", acceptLoss: ["billing"] });
+  await settle();
+  const resumes = (await entries()).filter(({ action }) => action === "resume");
+  expect(resumes.map(({ outcome, detail }) => [outcome, detail["changed"], detail["acceptLoss"]])).toEqual([
+    ["refused", undefined, undefined],
+    ["accepted", true, ["audit"]],
+    ["refused", undefined, undefined],
+    ["accepted", true, ["billing"]],
+  ]);
 });
 
 describe("a stop that Temporal has accepted, and the workflow has not applied yet", () => {

@@ -78,7 +78,10 @@ export function withNextBaselines(
   );
   const found = next.flatMap(({ host }) => {
     const past = (reports.get(host) ?? []).filter(({ atMs }) => atMs <= offeredMs);
-    const fresh = baselineOf(past, offeredMs);
+    const fresh = baselineOf(
+      past.map(({ services: _services, ...it }) => it),
+      offeredMs,
+    );
     // The host may have restarted since, or have replaced another pod.
     const own = baseline.next?.[host] ?? gone.find((it) => fresh && shapeOf(it) === shapeOf(fresh)) ?? fresh;
     return own === undefined ? [] : [[host, { ...own, run: fresh?.run ?? own.run }] as const];
