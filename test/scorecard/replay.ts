@@ -20,7 +20,7 @@ import {
 import { checkHost } from "../../src/domain/data-flow/gate/check-host.ts";
 import { lookbackMs, watchEveryMs } from "../../src/domain/data-flow/gate/timing.ts";
 import { changeBetween, type FlowChange } from "../../src/domain/data-flow/gate/flow-change.ts";
-import { startCheck, type FlowCheck, isSettled } from "../../src/domain/data-flow/gate/flow-check.ts";
+import { startCheck, type FlowCheck, isSettled, isUndecided } from "../../src/domain/data-flow/gate/flow-check.ts";
 import {
   declaredAllowances,
   freezeFlowPolicy,
@@ -205,7 +205,8 @@ function checkCanary(
     if (isHeld(check) || check.state === "regressed") hold ??= stopOf(check, nowMs);
     if (check.state !== "checking") bakedMs = Math.min(bakedMs, Math.max(nowMs, startedMs + HEALTH_WAIT_MS) + bakeMs);
     // A hold that has lasted for another whole bake does not lift by chance any more.
-    if (nowMs >= (isSettled(check.state) ? bakedMs : bakedMs + bakeMs)) break;
+    // A wave does not end while its only host has no verdict.
+    if (!isUndecided(check.state) && nowMs >= (isSettled(check.state) ? bakedMs : bakedMs + bakeMs)) break;
     if (checked.isWatched) canary.watch(nowMs, watchEveryMs(policy, forMs));
     if (checked.isWatched) for (const host of watched) host.watch(nowMs, reportEveryMs(policy));
     nowMs = Math.max(checked.nextMs, nowMs + STEP_MS);

@@ -29,7 +29,7 @@ export function addControls(parent: Command, context: Context): void {
       command.option(
         "--accept-loss <service>",
         "Accept that the change loses this service; repeat for each one",
-        (name: string, all: string[] = []) => [...all, name],
+        (name: string, all?: string[]) => [...(all ?? []), name],
       );
     if (control === "rollback") asRollback(command, context);
     else if (control === "pause" || control === "abort")

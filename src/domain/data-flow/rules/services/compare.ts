@@ -99,7 +99,7 @@ function countOf({ name }: ServiceHabit, { counts, all, before }: Outlet, { base
 }
 
 /** How long the service must be silent before that means anything. Infinite for a rare one. */
-function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: Case): number {
+function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: Case, pauses = 4): number {
   const kept = Math.min(outlet.passed, 1 - drop);
   if (pauseMs === null || 1.5 * pauseMs > rareWaitMs(policy)) return Infinity;
   // A sampler keeps or drops whole traces.
@@ -108,7 +108,7 @@ function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: C
   if (thinnedMs > 5 * rareWaitMs(policy)) return Infinity;
   return Math.max(
     policy.windowMs,
-    Math.min(LONGEST * rareWaitMs(policy), Math.max(4 * pauseMs, thinnedMs)) + outlet.lagMs,
+    Math.min(LONGEST * rareWaitMs(policy), Math.max(pauses * pauseMs, thinnedMs)) + outlet.lagMs,
   );
 }
 
@@ -135,7 +135,8 @@ function evaluateSilence(at: Case): Verdict {
     isCounted || outlet.mayCut || (outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing);
   const isOdd = isRegular && outlet.isTouched && !isProved && !hasRemoteSenders(host) && signals[signal].accepted > 0;
   const isExcused = isProved && !isCounted && (hasRemoteSenders(host) || !isRegular || !isSuspect);
-  const waitMs = wasLost ? 0 : isSuspect || isOdd ? quietMs(at) : Infinity;
+  // An undeclared drop reverts the host soon, and that stop should already name the service.
+  const waitMs = wasLost ? 0 : isSuspect || isOdd ? quietMs(at, isCounted && isRegular ? 2 : 4) : Infinity;
   // A filter shows what it does to a service only when that sends again.
   const isNotDue = outlet.isFiltered && !isProved && quietMs(at) < Infinity && ms < 1.5 * (habit.pauseMs ?? 0);
   if (isExcused || waitMs === Infinity) return { state: isNotDue ? "awaited" : "unknown" };

@@ -44,10 +44,10 @@ export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
   return sums;
 }
 
-/** The configuration counts, and items pass, but no count reaches the updater. */
-export const hasLostCounts = ({ sum, total }: Ledger): boolean =>
-  sum?.services?.groups.length === 0 &&
-  SIGNALS.map((it) => total.signals[it]).some(
+/** The configuration counts, and items pass, but no count has reached the updater lately. */
+export const hasLostCounts = ({ samples, recent }: Ledger): boolean =>
+  samples.every((it) => it.services?.groups.length === 0) &&
+  SIGNALS.map((it) => recent.signals[it]).some(
     ({ accepted, filtered, exporters }) => accepted > filtered && sumOf([...exporters.values()], (it) => it.sent) > 0,
   );
 
