@@ -198,7 +198,7 @@ describe("myrctl", () => {
     expect([cut.code, withoutNumbers(cut.out)]).toMatchInlineSnapshot(`
       [
         1,
-        "Audit log verification FAILED, after N entries: the given head is not in the chain: the log was truncated",
+        "Audit log verification FAILED, after N entries: the given head is not in the chain: the log was truncated, or the head is older than database.keepAuditFor",
       ]
     `);
     for (const object of ["a", "b", "c"])
