@@ -22,6 +22,8 @@ import { createReplicationActivities } from "../activities/replication/replicati
 import { createRetentionActivities } from "../activities/artifact/retention.ts";
 import { PARK_AFTER_MS } from "../activities/rollout/parked-waves.ts";
 import { createRolloutActivities } from "../activities/rollout/rollouts.ts";
+import { readEffective } from "../api/opamp/effective-config/effective-config.ts";
+import { createConfigCipher } from "../api/opamp/effective-config/encryption.ts";
 import { bandwidthOf } from "../depot/transfer/rate-limit.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import type { SecretRules } from "../domain/gitops/checks/check-secret-names.ts";
@@ -35,6 +37,10 @@ import { followDepotTokens, secretOf } from "./secrets.ts";
 import { expiringIn } from "./expiring.ts";
 
 const now = (): Date => new Date();
+
+const decrypting = ({ keys }: Shared) => ({
+  readEffective: (sealed: Buffer): unknown => readEffective(createConfigCipher(keys), sealed)?.merged,
+});
 
 export type WorkerActivities = {
   activities: Record<string, (...args: never[]) => unknown>;
@@ -86,7 +92,7 @@ export async function createActivities(
       ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
       ...createHistoryActivities({ pool, now, log, settings: settings.database }),
       ...executing.activities,
-      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...checks }),
+      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...checks, ...decrypting(shared) }),
     },
     close: async () => {
       await Promise.all([

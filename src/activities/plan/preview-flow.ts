@@ -35,7 +35,7 @@ export async function previewFlow(
   const pasts = await readHostPasts(db, fleet, [...history.keys()]);
   const pairs = sample.map(({ host, toConfig, toVersion }) => {
     const before = pasts.get(host)?.state.config ?? null;
-    return { before, after: pasts.has(host) ? (toConfig ?? before) : null, keepsVersion: toVersion === null };
+    return { before, after: pasts.has(host) ? (toConfig ?? before) : null, keepsVersion: toVersion === null, hosts: 1 };
   });
   const changes = await readFlowChanges(db, pairs, configs);
   const messages = hosts.flatMap((host, at) => {

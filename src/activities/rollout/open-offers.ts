@@ -14,6 +14,7 @@ import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
 import { readQueueFacts } from "../../store/admission/queue-facts.ts";
 import { readNextHosts, type Search } from "../../store/admission/waiting-hosts.ts";
 import { changeAttempts } from "../../store/attempts/write-attempts.ts";
+import { checkRestarts, findUncheckedRestarts } from "../../store/data-flow/checked-restarts.ts";
 import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import { beginMarkedRollback } from "../../store/rollback/begin-rollback.ts";
 import { batchTransaction, indexTransaction, type Db } from "../../store/database.ts";
@@ -51,6 +52,11 @@ export type Offered = { opened: number; cancelled: number };
  * sent yet.
  */
 const CHUNK = 100;
+/** After checking restarts for this long, the caller gets its turn, so that it can send a heartbeat. */
+const CHECKING_MS = 3_000;
+
+/** With `unchecked`, nothing was offered, because the changes of these hosts must first be checked outside the lock. */
+type Batch = Offered & { unchecked?: { row: RolloutRow; hosts: string[] } };
 
 /** Opens at most `limit` offers, in several transactions. */
 export async function offerInChunks(deps: RolloutDeps, at: OfferScope, limit: number): Promise<Offered> {
@@ -58,33 +64,42 @@ export async function offerInChunks(deps: RolloutDeps, at: OfferScope, limit: nu
   // The first offers of a rollback may also begin it, for all hosts.
   const inTransaction = at.direction === "back" ? indexTransaction : batchTransaction;
   let next: string[] | undefined;
-  for (;;) {
+  for (let checkingMs = 0; checkingMs < CHECKING_MS;) {
     const size = Math.min(CHUNK, limit - all.opened);
-    const among = next?.splice(0, size);
-    const { opened, cancelled } = await inTransaction(deps.pool, (tx) =>
-      offerBatch(tx, { ...at, among }, size, deps.now(), whyUnusable(deps), deps),
+    const among = next?.slice(0, size);
+    const { opened, cancelled, unchecked } = await inTransaction(deps.pool, (tx) =>
+      offerBatch(tx, { ...at, among, checksRestarts: true }, size, deps.now(), whyUnusable(deps), deps),
     );
+    if (unchecked !== undefined) {
+      const startMs = performance.now();
+      const ahead = among ?? (at.k === null ? [] : await readNextHosts(deps.pool, at, CHUNK));
+      await checkRestarts(deps.pool, unchecked.row, [...unchecked.hosts, ...ahead], deps.readEffective);
+      checkingMs += performance.now() - startMs;
+      continue;
+    }
+    next?.splice(0, size);
     all.opened += opened;
     all.cancelled += cancelled;
     if (opened < size || all.opened >= limit) return all;
     // A large wave is ordered once and without the lock, for which deliveries and a pause would wait.
     if (at.n > 0 && at.k !== null) next ??= await readNextHosts(deps.pool, at, limit - all.opened);
   }
+  return all;
 }
 
 /** Opens at most `limit` offers. Opens none while the rollout is held or ending, outside a window, or above the cap. */
 export async function offerBatch(
   tx: Db,
-  at: OfferScope & Pick<Search, "among">,
+  at: OfferScope & Pick<Search, "among"> & { checksRestarts?: true },
   limit: number,
   now: Date,
   checkExecutor: ExecutorCheck["whyUnusable"],
   { timings: { postponeMs } = timingsOf(), ownership }: Pick<RolloutDeps, "timings" | "ownership"> = {},
-): Promise<Offered> {
+): Promise<Batch> {
   if (at.direction === "back") await beginMarkedRollback(tx, at, now);
   // The cap is per fleet, so the fleet's rollout and its catch-up must not count slots concurrently.
   await lockFleet(tx, at.fleet);
-  const offered: Offered = { opened: 0, cancelled: 0 };
+  const offered: Batch = { opened: 0, cancelled: 0 };
   await changeRollout(tx, at, now, async (row) => {
     if (isFinalState(row.state)) return false;
     if (at.direction === "back" && row.ending === "rollback") {
@@ -93,6 +108,11 @@ export async function offerBatch(
     }
     const blockers = blockersOf(row, await readWindowGate(tx, row, now));
     const admitted = await admitFromQueues(tx, row, at, { blockers, limit, now });
+    const hosts = [...admitted].flatMap(([host, { intent }]) => (CHECKED_INTENTS.includes(intent) ? host : []));
+    if (at.checksRestarts && (await findUncheckedRestarts(tx, row, hosts)).length > 0) {
+      offered.unchecked = { row, hosts };
+      return false;
+    }
     const read = await readCandidates(tx, at, [...admitted.keys()]);
     if (read.length === 0) return false;
     const { executor, carrier, isNews } = await chooseCarrier(tx, row, read, checkExecutor);

@@ -3,6 +3,7 @@ import { ApplicationFailure } from "@temporalio/common";
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import type { Listener } from "../../store/listen.ts";
+import type { EffectiveReader } from "../../store/data-flow/checked-restarts.ts";
 import type { Pool } from "../../store/database.ts";
 import type { RolloutView } from "../../store/rollout/rollout-state.ts";
 import type { QueryProvider } from "../analysis/query-provider.ts";
@@ -24,6 +25,8 @@ export type RolloutDeps = {
   executors?: ExecutorCheck;
   /** Absent: no analysis provider is configured. */
   queryProvider?: QueryProvider;
+  /** If absent, the queues of a host with its own configuration are unknown. */
+  readEffective?: EffectiveReader | undefined;
   timings?: Timings;
   ownership?: Ownership | undefined;
   /** Waves that wait for this long are parked. Set it only in a process that runs `keepWakingWaves`. */

@@ -11,13 +11,14 @@ export type Keys = { names: string[]; isPattern?: boolean; isKept?: boolean };
 /**
  * `erases`: removes the attribute, or gives different values the same one. `masks`: the same, but is meant for secrets.
  * `fixes`: sets one value for all. `adds`: sets it where it is absent, or `from` other attributes.
- * `when` is the condition. It can contain secrets, so it is only compared.
+ * `when` is the condition, and `value` what is fixed. They can contain secrets, so they are only compared.
  */
 export type Edit = Keys & {
   does: "erases" | "masks" | "fixes" | "adds" | "aggregates";
   scope: Scope;
   from?: string[];
   when?: string;
+  value?: string | undefined;
 };
 
 /** The collector refuses an invalid pattern. */
@@ -51,7 +52,9 @@ function ofActions(settings: unknown, list: string, scope: Scope): Edit[] {
     if (action === "hash" || action === "convert") return [];
     const from = [...textsAt(it, "from_attribute"), ...textsAt(it, "from_context")];
     if (action === "insert" || from.length > 0) return [{ ...own, does: "adds", from }];
-    return [{ ...own, does: action === "update" && scope === "point" ? "erases" : "fixes" }];
+    return [
+      { ...own, does: action === "update" && scope === "point" ? "erases" : "fixes", value: textsAt(it, "value")[0] },
+    ];
   });
 }
 
@@ -81,7 +84,7 @@ function ofStatement(statement: string, group: unknown): Edit | [] {
   const from = Array.from(rest.matchAll(/(?:attributes|cache)\["([^"]*)"\]/g), ([, it = ""]) => it);
   const isConstant = /^ ?(?:"[^"]*"|[\d.]+) ?$/.test(rest) && !condition?.includes(`["${key}"] == `);
   const does = !isConstant ? "adds" : condition?.includes(`["${key}"]`) ? "erases" : "fixes";
-  return { does, scope, when, names: [key], from };
+  return { does, scope, when, names: [key], from, value: texts[0] };
 }
 
 /** A scraped instance is named by its address, and an SDK's by a UUID. */

@@ -58,6 +58,8 @@ type Series = {
   /** The attributes that the configuration sets, and those that it has copied to another one. */
   added: string[];
   copied: string[];
+  /** The constant that is written over `host.name`. A template may render another one for each host. */
+  hostName?: { value: string; scope: Scope; by: string } | undefined;
 };
 export type SeriesRoute = Series & { exporter: string };
 
@@ -72,7 +74,31 @@ function erasedBy(edit: Edit, { isOneInstance, added, copied }: Series): Keys[] 
   return each(names.filter((it) => IDENTITIES.includes(it) || !isSpare(it)));
 }
 
-function edited(series: Series, edit: Edit, by: string): Series {
+function hostNameAfter({ hostName, copied }: Series, edit: Edit, by: string): Series["hostName"] {
+  const { does, scope, names, from, when, value } = edit;
+  const isInsert = does === "adds" && from?.length === 0;
+  if (when || isInsert || !names.includes("host.name") || (does !== "adds" && does !== "fixes")) return hostName;
+  const isConstant = does === "fixes" && value !== undefined && !value.includes("${");
+  return isConstant && !copied.includes("host.name") ? { value, scope, by } : undefined;
+}
+
+/** Returns a function that marks `host.name` as overwritten wherever several of these hosts get the same constant. */
+export function sharedHostNames(
+  all: readonly { series: readonly SeriesRoute[]; hosts: number }[],
+): (route: SeriesRoute) => SeriesRoute {
+  const counts = new Map<string | undefined, number>();
+  for (const { series, hosts } of all)
+    for (const value of new Set(series.map((it) => it.hostName?.value)))
+      counts.set(value, (counts.get(value) ?? 0) + hosts);
+  return (route) => {
+    if (route.hostName === undefined || (counts.get(route.hostName.value) ?? 0) < 2) return route;
+    const { scope, by } = route.hostName;
+    return { ...route, erased: [...route.erased, { names: ["host.name"], scope, by, when: "" }] };
+  };
+}
+
+function edited(earlier: Series, edit: Edit, by: string): Series {
+  const series = { ...earlier, hostName: hostNameAfter(earlier, edit, by) };
   const { does, scope, names, from = [], when = "" } = edit;
   const without = (isOver: (it: Erased) => boolean): Erased[] =>
     series.erased.filter((it) => it.scope !== scope || !isOver(it));
@@ -126,6 +152,7 @@ const joined = (all: readonly Series[]): Series[] =>
     ([source, same]) => ({
       source,
       isOneInstance: same.every((it) => it.isOneInstance),
+      hostName: same.find((it) => it.hostName)?.hostName,
       erased: [...new Set(same.flatMap((it) => it.erased))],
       added: [...new Set(same.flatMap((it) => it.added))],
       copied: [...new Set(same.flatMap((it) => it.copied))],

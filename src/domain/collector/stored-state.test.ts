@@ -40,7 +40,7 @@ test.each([
   ["a, b]}", "a]}\n  filelog/b: {include: [b], start_at: beginning}", ["filelog again"], "hold"],
   ["latest", "latest, group_id: b", ["kafka"], "hold"],
   ["latest", "earliest, group_id: b", ["kafka again"], "hold"],
-  ["/wal", "/b", ["prometheusremotewrite"], "hold"],
+  ["/wal", "/b", ["prometheusremotewrite"], "pass"],
   ["pulsar: {", "pulsar: {subscription: b", ["pulsar"], "hold"],
   ["password: a", "password: a, db: 1", ["journald"], "hold"],
   ["password: a", "password: b, db: 0", [], "pass"],

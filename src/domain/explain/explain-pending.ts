@@ -268,7 +268,7 @@ const QUEUED_DATA: Omit<Explained, "what"> = {
 const STRANDED_QUEUE: Omit<Explained, "what"> = {
   next: { what: "the host gets the offer once its queue has no input and is reported as empty", atMs: null },
   waitsFor: "host",
-  todo: `${HOW_TO_DRAIN}; once only such hosts are left, the rollout is held, and resume with a reason gives up the data`,
+  todo: `${HOW_TO_DRAIN}; a write-ahead log must keep its directory instead; once only such hosts are left, the rollout is held, and resume with a reason gives up the data`,
 };
 
 /** The waits that the causes above do not describe in more detail. */

@@ -49,6 +49,11 @@ test.each<[object, Partial<KnownFleet>, string]>([
   expect(outcomeOf(agents, fleet("gw", to("vendor:4317"), more), fleet("fellows", exporters))).toBe(expected);
 });
 
-test("a gateway's backend is not taken for its agents", () => {
-  expect(outcomeOf(fleet("gw", to("tempo:4317")), fleet("agents", to("lb:4317"), { size: 9 }))).toBe("none");
+test("a gateway's backend is not taken for its agents, and is open while only their sizes tell them apart", () => {
+  expect(outcomeOf(fleet("gw", to("tempo:4317")), fleet("agents", to("lb:4317"), { size: 9 }))).toBe("open");
+  expect(outcomeOf(fleet("gw", to("tempo:4317")), fleet("agents", to("gw:4317"), { size: 9 }))).toBe("none");
+});
+
+test("a smaller fleet is linked to the larger one that its endpoint names", () => {
+  expect(outcomeOf(fleet("agents", to("gw:4317")), fleet("gw", to("tempo:4317"), { size: 9 }))).toBe("gw?");
 });

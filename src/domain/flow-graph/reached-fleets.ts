@@ -43,16 +43,17 @@ const accepts = ({ structure }: KnownFleet, exporter: End, port?: string): boole
   receiversAt(structure, exporter, (it) => it.host !== "localhost" && it.port === (port ?? it.port)).length > 0;
 
 /** Agents listen on the same ports as gateways. Where each could send to the other, the larger fleet is the sender. */
+const probablySendsTo = (from: KnownFleet, to: KnownFleet): boolean =>
+  from.size > to.size &&
+  endsOf(from.structure, "exporter").some((it) =>
+    it.endpoints.some((address) => accepts(to, it, splitAddress(address).port)),
+  );
+
 const sendsTo = (from: KnownFleet, to: KnownFleet): boolean =>
   endsOf(from.structure, "exporter").some((exporter) =>
     exporter.endpoints.some((address) => {
-      const { host, port } = splitAddress(address);
-      return (
-        hasHost(to, address) ||
-        isDeclared(from, to, address) ||
-        isNamedLike(to, host) ||
-        (from.size > to.size && accepts(to, exporter, port))
-      );
+      const { host } = splitAddress(address);
+      return hasHost(to, address) || isDeclared(from, to, address) || isNamedLike(to, host);
     }),
   );
 
@@ -75,7 +76,10 @@ function resolve(from: KnownFleet, all: readonly KnownFleet[], exporter: End, ad
     (it) => it.addresses === undefined && it.size <= LARGEST_ASSUMED && !LOOPBACK.has(host),
   );
   const named = guessed.filter((it) => accepts(it, exporter) && isNamedLike(it, host));
-  const assumed = named.length > 0 || WEB_PORTS.has(port) ? named : guessed.filter((it) => accepts(it, exporter, port));
+  const assumed =
+    named.length > 0 || WEB_PORTS.has(port)
+      ? named
+      : guessed.filter((it) => accepts(it, exporter, port) && !probablySendsTo(it, from));
   const couldBe = (it: KnownFleet): boolean =>
     LOOPBACK.has(host) ? receiversAt(it.structure, exporter, () => true).length > 0 : accepts(it, exporter);
   const isOpen = assumed.length === 0 && !all.some((it) => hasHost(it, direct)) && possible.some(couldBe);

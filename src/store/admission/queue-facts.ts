@@ -49,7 +49,7 @@ async function readEvidence(db: Db, row: RolloutRow, now: Date): Promise<GateVer
 
 async function readTrafficFacts(db: Db, row: RolloutRow): Promise<Pick<QueueFacts, keyof typeof NO_TRAFFIC>> {
   const streams = await readStreams(db, row);
-  const open = streams.filter((it) => !it.isTested || (it.removal ?? it.abandons) !== undefined);
+  const open = streams.filter((it) => !it.isTested || (it.removal ?? it.abandons ?? it.merges) !== undefined);
   if (row.policy.dataFlow === undefined || open.length === 0) return NO_TRAFFIC;
   return {
     awaitsConfirmation: pendingRemovals(open, row.policy.dataFlow).length > 0,

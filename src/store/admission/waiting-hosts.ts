@@ -68,7 +68,7 @@ const factsOf = (pending: string): string => `
         'oldest', (select jsonb_build_object('atMs', ${msOf("at")}, 'report', report) from flow_samples
           where host = x.host and at > $3::timestamptz - interval '${BASELINE_MS} ms' order by at limit 1)) end as flow,
          (select jsonb_build_object('atMs', ${msOf("at")}, 'sinceMs', ${msOf("coalesce(stalled_since, behind_since)")}, 'report', report,
-             'exempt', (select jsonb_build_object('redirected', redirected, 'persistent', persistent) from queue_exemptions where fleet = $1 and n = $2))
+             'exempt', (select jsonb_build_object('redirected', redirected, 'persistent', persistent) from queue_exemptions where fleet = $1 and n = $2 and n > 0))
            from flow_hosts where host = x.host and (delivery = 'stalled' or behind_since is not null)) as stall,
       ${strandingOf("x")} as stranding
     from (${pending}) x join agents c on c.uid = x.host

@@ -45,8 +45,7 @@ export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
         and ($3 and c.state = 'regressed' and a.finished_at is not null or $4 and c.state = 'unconfirmed' and c.due_at is not null))`,
     [fleet, n, isStopped || isForLoss(holds.data_flow?.flow), isHeld],
   );
-  const pending = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
-  const removals = pending.filter(({ of }) => of !== "queue" || isRemoval);
+  const removals = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
   const losses = holds.data_flow?.flow === "loss" ? await readOpenLosses(db, row, "all") : [];
   const measured = [...rows, ...losses, ...(await readLosingHosts(db, row))].flatMap((it) => it.allowances ?? []);
   return {

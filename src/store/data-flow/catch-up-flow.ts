@@ -53,6 +53,8 @@ export async function readAccepted(
 export async function endFlowRound(db: Db, { fleet }: RolloutRow): Promise<void> {
   await db.query(
     `with controls as (delete from flow_controls where fleet = $1 and n = 0),
+       restarts as (delete from checked_restarts where fleet = $1 and n = 0),
+       queues as (delete from queue_exemptions where fleet = $1 and n = 0),
        drops as (update rollouts set accepted_drops = '[]' where fleet = $1 and n = 0 and accepted_drops <> '[]')
      update waves set waived_gates = '{}' where fleet = $1 and n = 0 and waived_gates <> '{}'`,
     [fleet],

@@ -20,10 +20,13 @@ type Gated = RolloutName & { policy: Pick<RolloutRow["policy"], "dataFlow">; isR
 /**
  * Catch-ups and reverts track no streams: a catch-up applies a state that is already tested, and a revert has no gates.
  */
-const hasStreams = ({ n, policy, isRevert }: Gated): boolean =>
+export const hasStreams = ({ n, policy, isRevert }: Gated): boolean =>
   n > 0 && policy.dataFlow !== undefined && isRevert !== true;
 
-/** Hosts differ in values far more often than in pipelines, so configurations of different lengths are read first. */
+/**
+ * Hosts differ in values far more often than in pipelines, so configurations of different lengths are read first.
+ * `checkRestarts` covers the stored state and the series of the others.
+ */
 const MAX_CONFIGS = 20;
 
 /**
@@ -39,7 +42,7 @@ export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
   );
   if (rowCount === 1) return;
   const { rows: pairs } = await db.query<ConfigPair & { running: string | null }>(
-    `select encode(before, 'hex') as before, encode(after, 'hex') as after, "keepsVersion", encode(running, 'hex') as running
+    `select encode(before, 'hex') as before, encode(after, 'hex') as after, "keepsVersion", encode(running, 'hex') as running, hosts::int
        from (select coalesce(t.back_config_hash, t.from_config_hash, c.remote_config_hash) as before,
                  coalesce(t.to_config_hash, c.remote_config_hash) as after, t.to_version is null as "keepsVersion",
                  coalesce(t.from_config_hash, c.remote_config_hash) as running, count(*) as hosts
@@ -49,7 +52,7 @@ export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
     [row.fleet, row.n, MAX_CONFIGS],
   );
   // A host that runs a superseded change has the queues of that change.
-  const both = await readFlowChanges(db, [...pairs, ...pairs.map((it) => ({ ...it, before: it.running }))]);
+  const both = await readFlowChanges(db, [...pairs, ...pairs.map((it) => ({ ...it, before: it.running, hosts: 0 }))]);
   const [changes, restarts] = [both.slice(0, pairs.length), both.slice(pairs.length)];
   const { redirected, persistent } = exemptionsOf(changes);
   const flushMs = Math.max(0, ...changes.flatMap((it) => it.outputs).map(({ after }) => after?.flushMs ?? 0));

@@ -4,10 +4,13 @@ import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
+import { runningOf } from "./checked-restarts.ts";
 
 /** SQL for the `Stranding` of this target of rollout `$1/$2`, whose collector is `c`. Null without such a queue. */
 export const strandingOf = (target: string): string => `(select jsonb_build_object('rollouts', m.rollouts,
       'config', encode(c.remote_config_hash, 'hex'),
+      'checked', (select jsonb_build_object('config', encode(running, 'hex'), 'queues', queues) from checked_restarts
+        where (fleet, n, running, offered) = ($1, $2, (select ${runningOf(target)}), ${target}.to_config_hash)),
       'latest', (select jsonb_build_object('report', report, 'atMs', ${msOf("at")}) from flow_hosts fh
         where host = c.uid and not exists (select from attempts where host = c.uid and offered_at > fh.at)))
   from (select jsonb_agg(jsonb_build_object('queues', q.stranded, 'gate', r.policy->'dataFlow',
@@ -23,7 +26,7 @@ export async function readOpenHosts(db: Db, { fleet, n }: RolloutName): Promise<
     `select t.host_name as name,
         case when a.phase = 'pending' and coalesce(a.intent, 'catch_up') = 'catch_up' then ${strandingOf("t")} end as stranding
        from attempts a ${ITS_TARGET}
-         cross join lateral (select uid, remote_config_hash from agents where uid = a.host and connected offset 0) c
+         cross join lateral (select * from agents where uid = a.host and connected offset 0) c
       where exists (select from queue_exemptions where fleet = $1 and $2 in (0, n) and stranded is not null)
         and a.fleet = $1 and a.n = $2 and a.finished_at is null and a.direction = 'forward'
         and not exists (select from flow_streams where (fleet, n, kept) = ($1, $2, a.host) and not is_tested) limit 100`,

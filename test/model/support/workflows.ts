@@ -58,7 +58,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock, pat
     now: () => clock.tick(),
     log: { info: () => undefined, warn: fail, error: fail },
   };
-  const activities = createRolloutActivities(deps);
+  const activities = createRolloutActivities({ ...deps, readEffective: (plain) => JSON.parse(plain.toString()) });
   Object.assign(server.activities, activities, { observeWave: recordingPaths(activities, clock, paths) });
   const waker = createWaveWaker(deps, () => undefined);
   const turn = async (): Promise<void> => {

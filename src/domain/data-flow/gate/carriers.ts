@@ -6,7 +6,7 @@ import { printableName } from "../../explain/describe-headline.ts";
 import { plural } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { BASELINE_MS } from "./baseline.ts";
-import { allowanceFor, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
+import { allowanceFor, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 import { describeStreams, remains, unconfirmedRemoval, type TouchedStream } from "./touched-streams.ts";
 
 /** A stream in one rollout. */
@@ -89,11 +89,10 @@ export function hostsToKeep({ streams, hasChanged, unchanged }: Traffic, wave: r
 const pendingRemoval = (it: StreamState, policy: FlowPolicy): Allowance[] =>
   it.hosts > 0 ? [unconfirmedRemoval(it, policy) ?? []].flat() : [];
 
-/** A queue needs no confirmation if it drains. Offsets need one even without traffic, because an idle file is read again too. */
+/** Exporters' state has its own hold. Offsets need a confirmation even without traffic, because an idle file is read again too. */
 function pendingState({ side, signal, id, abandons }: StreamState, policy: FlowPolicy): Allowance[] {
-  if (abandons === undefined || abandons.what === "queue on disk") return [];
-  const isConfirmed = side === "in" ? allowanceFor(policy, "offsets", signal, [id]) > 0 : mayStrand(policy, signal, id);
-  return isConfirmed ? [] : [{ of: side === "in" ? "offsets" : "queue", signal, component: id, drop: 1 }];
+  if (abandons === undefined || side === "out") return [];
+  return allowanceFor(policy, "offsets", signal, [id]) > 0 ? [] : [{ of: "offsets", signal, component: id, drop: 1 }];
 }
 
 const pendingMerge = ({ signal, id, merges, hosts }: StreamState, policy: FlowPolicy): Allowance[] =>

@@ -11,11 +11,14 @@ import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
 import { decodeReport } from "../wire.ts";
 import { largest, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 
-/** A queue on disk that a change abandons. */
-export type Stranded = { signal: Signal; id: string };
+/** A queue on disk that a change abandons. `isLog`: it is a write-ahead log, which no report shows as empty. */
+export type Stranded = { signal: Signal; id: string; isLog?: true };
 
-export function strandedBy(changes: readonly { abandoned?: readonly Abandoned[] }[]): Stranded[] {
-  const all = changes.flatMap((it) => it.abandoned ?? []).filter((it) => it.what === "queue on disk");
+export function strandedBy(
+  changes: readonly { abandoned?: readonly Abandoned[] }[],
+  what: Abandoned["what"] = "queue on disk",
+): Stranded[] {
+  const all = changes.flatMap((it) => it.abandoned ?? []).filter((it) => it.what === what);
   return SIGNALS.flatMap((signal) =>
     Array.from(new Set(all.flatMap((it) => (it.signal === signal ? it.id : []))), (id) => ({ signal, id })),
   );
@@ -27,16 +30,19 @@ type Use = "fed" | "draining" | "kept";
 export type StrandedQueue = Stranded & { uses?: Record<string, Use> };
 
 export const queuesOf = (changes: readonly { config: string; abandoned: readonly Abandoned[] }[]): StrandedQueue[] =>
-  strandedBy(changes).map((queue) => {
-    const uses = Array.from(
-      Map.groupBy(changes, (it) => it.config),
-      ([config, same]): [string, Use] => {
-        const own = same.flatMap((it) => it.abandoned).find((it) => it.what === "queue on disk" && isSame(it, queue));
-        return [config, own === undefined ? "kept" : own.isDraining ? "draining" : "fed"];
-      },
-    );
-    return { ...queue, uses: Object.fromEntries(uses) };
-  });
+  (["queue on disk", "write-ahead log"] as const).flatMap((what) =>
+    strandedBy(changes, what).map((queue) => {
+      const isLog = what === "write-ahead log";
+      const uses = Array.from(
+        Map.groupBy(changes, (it) => it.config),
+        ([config, same]): [string, Use] => {
+          const own = same.flatMap((it) => it.abandoned).find((it) => it.what === what && isSame(it, queue));
+          return [config, own === undefined ? "kept" : own.isDraining && !isLog ? "draining" : "fed"];
+        },
+      );
+      return { ...queue, ...(isLog && { isLog }), uses: Object.fromEntries(uses) };
+    }),
+  );
 
 /** A configuration that was not read is taken to be like most that abandon the queue. */
 function useOf({ uses = {} }: StrandedQueue, config: string | null): Use {
@@ -47,6 +53,8 @@ function useOf({ uses = {} }: StrandedQueue, config: string | null): Use {
 /** What a host's next offer abandons. */
 export type Stranding = {
   config: string | null;
+  /** What this host's own change abandons. Until that is checked, the samples of `rollouts` stand for it. */
+  checked?: { config: string; queues: StrandedQueue[] } | null;
   /** The host's last report, encoded. Null if it has sent none since its last offer. */
   latest: { report: string; atMs: number } | null;
   /** The rollout, or those that the host has missed. `resumed`: what `resume` has allowed outside of `gate`. */
@@ -55,11 +63,12 @@ export type Stranding = {
 
 const isSame = (a: Pick<Abandoned, "signal" | "id">, b: Stranded): boolean => a.signal === b.signal && a.id === b.id;
 
-const unconfirmedOf = ({ rollouts, config }: Stranding): StrandedQueue[] =>
-  rollouts.flatMap(({ queues, gate, resumed }) => {
-    const granted = { ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] };
-    return queues.filter((it) => useOf(it, config) !== "kept" && !mayStrand(granted, it.signal, it.id));
-  });
+const givesUp = ({ gate, resumed }: Stranding["rollouts"][number], { signal, id }: Stranded): boolean =>
+  mayStrand({ ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] }, signal, id);
+
+const unconfirmedOf = ({ rollouts, config, checked }: Stranding): StrandedQueue[] =>
+  checked?.queues.filter((it) => !rollouts.some((one) => givesUp(one, it))) ??
+  rollouts.flatMap((one) => one.queues.filter((it) => useOf(it, config) !== "kept" && !givesUp(one, it)));
 
 /** `isFed`: waiting does not help. */
 export type Undrained = Stranded & { isFed: boolean };
@@ -69,12 +78,14 @@ export function undrainedOf(host: Stranding | null): Undrained[] {
   if (host === null) return [];
   const report = decodeReport(host.latest?.report ?? "");
   const exporters = report === undefined || "unavailable" in report ? undefined : report.exporters;
+  const { config } = host.checked ?? host;
   return unconfirmedOf(host).flatMap((queue) => {
-    const mayHaveIt =
-      queue.uses?.[host.config ?? ""] !== undefined || exporters?.some((it) => isSame(it, queue)) !== false;
-    const isFed = mayHaveIt && useOf(queue, host.config) === "fed";
+    const mayHaveIt = queue.uses?.[config ?? ""] !== undefined || exporters?.some((it) => isSame(it, queue)) !== false;
+    const isFed = mayHaveIt && useOf(queue, config) === "fed";
     const mayHaveData = exporters?.some((it) => isSame(it, queue) && queueState(it) !== "idle") ?? true;
-    return isFed || mayHaveData ? { signal: queue.signal, id: queue.id, isFed } : [];
+    return isFed || mayHaveData
+      ? { signal: queue.signal, id: queue.id, isFed, ...(queue.isLog && { isLog: true }) }
+      : [];
   });
 }
 
@@ -96,16 +107,24 @@ const holding = (hosts: readonly OpenHost[]): Undrained[] =>
 export const strandAllowances = (hosts: readonly OpenHost[]): Allowance[] =>
   largest(holding(hosts).map(({ signal, id }) => ({ of: "queue", signal, component: id, drop: 1 })));
 
+function describeQueues(queues: readonly Undrained[], host: string): string {
+  const ids = listText([...new Set(queues.map((it) => printableName(it.id)))].toSorted());
+  if (queues.some((it) => it.isLog))
+    return `the change abandons the write-ahead log of ${ids}; to lose nothing, keep its wal.directory; resume gives up the data that is in the log at the restart`;
+  return queues.some((it) => it.isFed)
+    ? `the change abandons the queue on disk of ${ids} while it is in use; ${HOW_TO_DRAIN}; resume gives up the data that is in the queue at the restart`
+    : `the change abandons the queue on disk of ${ids}; ${printableName(host)} waits until its updater reports the queue as empty, unless resume confirms the loss`;
+}
+
 /** One `resume` also confirms a removal, so the reason names both. */
 export function decideOnQueues(hosts: readonly OpenHost[], gate: GateVerdict, nowMs: number): GateVerdict {
   const queues = holding(hosts);
   if (queues.length === 0 || (gate.is === "hold" && gate.flow !== "removal")) return gate;
   const [name = ""] = hosts.map((it) => it.name).toSorted();
-  const ids = listText([...new Set(queues.map((it) => it.id))].toSorted());
   const isFed = queues.some((it) => it.isFed);
-  const own = isFed
-    ? `the change abandons the queue on disk of ${ids} while it is in use; ${HOW_TO_DRAIN}; resume gives up the data that is in the queue at the restart`
-    : `the change abandons the queue on disk of ${ids}; ${printableName(name)} waits until its updater reports the queue as empty, unless resume confirms the loss`;
+  const own = Array.from(Map.groupBy(queues, (it) => it.isLog).values(), (same) => describeQueues(same, name)).join(
+    "; ",
+  );
   const reason = gate.is === "hold" ? `${gate.reason}; ${own}` : own;
   // Reports do not wake a rollout.
   return {

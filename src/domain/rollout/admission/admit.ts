@@ -194,7 +194,8 @@ export const WAITS = {
     ),
   },
   stranded_queue: {
-    message: "the change abandons an exporter's queue on disk, which is in use or may still have data",
+    message:
+      "the change abandons an exporter's queue on disk or write-ahead log, which is in use or may still have data",
     applies: queued(
       (it) => isChecked(it) && undrainedOf(it.host.stranding).length > 0 && queueDueMs({ untilMs: Infinity }, it.nowMs),
     ),

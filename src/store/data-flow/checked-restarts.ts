@@ -1,0 +1,122 @@
+/**
+ * A rollout starts from a sample of its configurations, and a catch-up from none. So each distinct change is also
+ * checked for stored state and merged series before its first offer.
+ */
+import { setImmediate } from "node:timers/promises";
+import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
+import { abandonedByAdoption, shapeOfChange } from "../../domain/data-flow/gate/restart-effects.ts";
+import { queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
+import { streamsOf } from "../../domain/data-flow/gate/touched-streams.ts";
+import { topologyOf } from "../../domain/data-flow/topology.ts";
+import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
+import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
+import type { Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import { hasStreams } from "./flow-streams.ts";
+
+/** Decrypts and parses an effective configuration. Undefined if it is unreadable. */
+export type EffectiveReader = (sealed: Buffer) => unknown;
+type Restart = { host: string; running: string; offered: string };
+
+/**
+ * SQL for the hash of what collector `c` runs: a stored configuration, or else its effective one. Null if that is
+ * unknown, or if a catch-up only takes a change back, which must not wait.
+ */
+export const runningOf = (target: string): string => `case when $2::int > 0 or (select true from rollouts ur
+      cross join lateral (select * from targets where (fleet, n, host) = (ur.fleet, ur.n, c.uid) offset 0) ut
+      where ur.fleet = $1 and ur.n > 0 and (ur.is_revert or ur.state <> 'succeeded')
+        and (ur.is_revert and ut.from_config_hash = c.remote_config_hash
+        or ut.to_config_hash = c.remote_config_hash and ur.state <> 'succeeded'
+          and ${target}.to_config_hash in (ut.back_config_hash, ut.from_config_hash)) limit 1) is null
+    then coalesce((select hash from configs where hash = case when c.remote_config_status = ${CONFIG_STATUS.failed}
+        then c.applied_config_hash else c.remote_config_hash end),
+      case when c.receives_data then sha256(c.effective_config) end) end`;
+
+/** The distinct changes of these hosts that still need the check. Without the gate, only exporters' state holds a host. */
+export async function findUncheckedRestarts(db: Db, row: RolloutRow, hosts: readonly string[]): Promise<Restart[]> {
+  if (hosts.length === 0 || row.isRevert) return [];
+  const { rows } = await db.query<Restart>(
+    `select host, encode(running, 'hex') as running, encode(offered, 'hex') as offered
+       from (select distinct on (2, 3) h.host, ${runningOf("t")} as running, t.to_config_hash as offered
+           from unnest($3::uuid[]) h(host)
+             cross join lateral (select to_config_hash from targets where (fleet, n, host) = ($1, $2, h.host) offset 0) t
+             cross join lateral (select * from agents where uid = h.host offset 0) c
+          where t.to_config_hash is not null offset 0) p
+      where running <> offered
+        and (select true from checked_restarts where (fleet, n, running, offered) = ($1, $2, p.running, p.offered)) is null
+        and ($4 or (select position('storage'::bytea in body) + position('wal'::bytea in body) > 0
+          from configs where hash = p.running) is not false)`,
+    [row.fleet, row.n, hosts, hasStreams(row)],
+  );
+  return rows;
+}
+
+type Texts = Restart & { before: Buffer | null; sealed: Buffer | null; after: Buffer | null };
+
+function adoptionOf(sealed: Buffer, after: Buffer, readEffective: EffectiveReader | undefined): FlowChange {
+  try {
+    const effective = readEffective?.(sealed);
+    if (effective === undefined) return UNKNOWN_CHANGE;
+    return { ...UNKNOWN_CHANGE, abandoned: abandonedByAdoption(effective, parseRendered(after.toString())) };
+  } catch {
+    // One host's malformed report must not fail the offers of all others.
+    return UNKNOWN_CHANGE;
+  }
+}
+
+function createChangeReader(readEffective: EffectiveReader | undefined): (it: Texts) => FlowChange {
+  const known = new Map<string, FlowChange>();
+  const topology = (body: Buffer) => topologyOf(parseRendered(body.toString()));
+  return ({ before, sealed, after }) => {
+    if (after === null) return UNKNOWN_CHANGE;
+    if (before === null) return sealed === null ? UNKNOWN_CHANGE : adoptionOf(sealed, after, readEffective);
+    const shape = shapeOfChange(before.toString(), after.toString());
+    const change = known.get(shape) ?? changeBetween(topology(before), topology(after), true);
+    known.set(shape, change);
+    return change;
+  };
+}
+
+/** Records what the changes of these hosts abandon or merge. Parsing is slow, so do not call this under a lock. */
+export async function checkRestarts(
+  db: Db,
+  row: RolloutRow,
+  hosts: readonly string[],
+  readEffective: EffectiveReader | undefined,
+): Promise<void> {
+  const { rows } = await db.query<Texts>(
+    `select x.*, b.before, (select body from configs where hash = decode(x.offered, 'hex')) as after,
+        (select effective_config from agents where uid = x.host and b.before is null) as sealed
+       from jsonb_to_recordset($1) x(host uuid, running text, offered text)
+         cross join lateral (select (select body from configs where hash = decode(x.running, 'hex')) as before) b`,
+    [jsonb(await findUncheckedRestarts(db, row, hosts))],
+  );
+  const [changeOf, changes] = [createChangeReader(readEffective), [] as FlowChange[]];
+  for (const it of rows) {
+    changes.push(changeOf(it));
+    await setImmediate();
+  }
+  const checked = rows.map(({ running, offered }, at) => ({
+    running,
+    offered,
+    queues: queuesOf([{ config: running, abandoned: changes[at]?.abandoned ?? [] }]),
+  }));
+  const streams = streamsOf(hasStreams(row) ? [...new Set(changes)] : []);
+  await db.query(
+    `with checked as (insert into checked_restarts select $1, $2, decode(running, 'hex'), decode(offered, 'hex'), queues
+           from jsonb_to_recordset($3) x(running text, offered text, queues jsonb) on conflict do nothing returning queues),
+       marked as (insert into queue_exemptions as q (fleet, n, redirected, persistent, stranded)
+         select $1, $2, '{}', '{}', '[]' where exists (select from checked where queues <> '[]')
+         on conflict (fleet, n) do update set stranded = '[]' where q.stranded is null)
+     insert into flow_streams as s (fleet, n, key, stream, hosts) select $1, $2, it->>'key', it, 1 from jsonb_array_elements($4) it
+     on conflict (fleet, n, key) do update set stream = excluded.stream || s.stream, hosts = greatest(s.hosts, 1)
+       where excluded.stream || s.stream <> s.stream`,
+    [
+      row.fleet,
+      row.n,
+      jsonb(checked),
+      jsonb(streams.filter((it) => (it.side === "in" ? it.abandons : it.merges) !== undefined)),
+    ],
+  );
+}
