@@ -43,7 +43,12 @@ type Run = UnenrollRequest & { record: RetiredUnit[]; ours: Unit[]; changes: Cha
 /** A collector with a bad configuration or a port in use exits within this time. */
 const STAYS_UP_MS = 3_000;
 /** Configurations that the supervisor has saved. If they stayed, it would run them after another adoption. */
-const RECEIVED_FILES = [SAVED_CONFIG_FILE, "last_working_remote_config.dat", "last_recv_own_telemetry_config.dat"];
+const RECEIVED_FILES = [
+  SAVED_CONFIG_FILE,
+  "last_working_remote_config.dat",
+  "last_recv_own_telemetry_config.dat",
+  "effective.yaml",
+];
 /** The updater's state files that refer to the removed versions and configurations. */
 const STATE_FILES = ["adopted", "attempt", "backoff", "handover", "journal", "packages", "runtime"];
 
@@ -140,11 +145,8 @@ async function removeCollector(settings: UpdaterSettings): Promise<void> {
   await systemFiles.remove(settings.update.activation === "symlink" ? dirname(layout.stable) : layout.stable);
   await systemFiles.remove(layout.versions);
   if (existsSync(ADOPTED_DROP_IN)) await removeFeatureGates();
-  const files = [
-    ...RECEIVED_FILES.map((name) => join(supervisor.storageDir, name)),
-    ...STATE_FILES.map((name) => join(stateDir, `${name}.json`)),
-  ];
-  for (const path of [...files, ADOPTED_DROP_IN, ADOPTED_ENVIRONMENT]) await rm(path, { force: true });
+  await removeReceived(supervisor.storageDir, stateDir);
+  for (const path of [ADOPTED_DROP_IN, ADOPTED_ENVIRONMENT]) await rm(path, { force: true });
   const [state, uid] = [
     join(supervisor.storageDir, SUPERVISOR_STATE_FILE),
     await readCollectorUid(supervisor.storageDir),
@@ -152,6 +154,11 @@ async function removeCollector(settings: UpdaterSettings): Promise<void> {
   if (uid !== undefined) await systemFiles.writeDurably(state, `instance_id: ${uid}\n`, 0o600, await lstat(state));
   await systemctl("daemon-reload");
   await rm(recordPath(settings), { force: true });
+}
+
+export async function removeReceived(storageDir: string, stateDir: string): Promise<void> {
+  for (const name of RECEIVED_FILES) await rm(join(storageDir, name), { force: true });
+  for (const name of STATE_FILES) await rm(join(stateDir, `${name}.json`), { force: true });
 }
 
 /** The adopted service's gates could keep the collector of a later enrollment from starting. */
