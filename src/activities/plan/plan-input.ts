@@ -4,7 +4,7 @@ import { hasNewInventory, isRedefined } from "../../domain/commit/fleet-inputs.t
 import { forgetAfterMsOf } from "../../domain/fleet/ephemeral.ts";
 import { followsOf } from "../../domain/promotion/follows.ts";
 import { ownGoodOf } from "../../domain/rollout/plan/host-goal.ts";
-import { needsAllowDowngrade, type Origin } from "../../domain/rollout/plan/plan-target.ts";
+import { needsAllowDowngrade, type Origin, type WantedState } from "../../domain/rollout/plan/plan-target.ts";
 import type { PlanHost } from "../../domain/rollout/plan/plan.ts";
 import type { ActiveRollout, PlanInput } from "../../domain/rollout/plan/plan-input.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
@@ -335,8 +335,8 @@ async function readProven(
     snapshotIdOf(baseline) === commit &&
     baseline.fleet === fleet.name &&
     baseline.renderVersion === (wants?.version ?? null);
+  const agents = hosts.map(({ agent }) => agent);
   if (!isApplied) {
-    const agents = hosts.map(({ agent }) => agent);
     const read = await readBaselineStates(db, baseline, agents, hasMoved, proven);
     const returners = await readReturners(
       db,
@@ -352,7 +352,11 @@ async function readProven(
       { ...want, version: agent.hasImageVersion === true ? null : baseline.version },
     ]),
   );
-  return { of: (uid) => states.get(uid) ?? null, newcomers: new Set(), configs: new Map() };
+  const of = (uid: string): WantedState | null => states.get(uid) ?? null;
+  if (fleet.spec.countServices === undefined) return { of, newcomers: new Set(), configs: new Map() };
+  // The counting also depends on the version that a host returns to.
+  const read = await readBaselineStates(db, baseline, agents, () => false, proven);
+  return { ...read, of: (uid, returnsTo = null) => (returnsTo === null ? null : read.of(uid, returnsTo)) ?? of(uid) };
 }
 
 /** Loads a snapshot that is, or is about to be, last known good. Undefined if it was pruned. */

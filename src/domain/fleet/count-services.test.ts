@@ -92,6 +92,14 @@ const build = { names: COUNTING_NEEDS, hasOtlpHttp: true };
 test.each<[string, boolean, Partial<CountingFacts>, Partial<FleetAgent>?, string?]>([
   ["a complete build", true, {}],
   ["a custom build with its own numbering", true, {}, { serviceName: "acme", version: "0.3.0" }, "0.4.0"],
+  ["a downgrade to an unknown custom build", false, {}, { serviceName: "acme" }, "0.160.0"],
+  [
+    "a return to a complete build",
+    true,
+    { previous: { version: "0.160.0", build } },
+    { serviceName: "acme" },
+    "0.160.0",
+  ],
   ["contrib without a list of components", true, { build: "unreported" }],
   ["core without such a list", false, { build: "unreported" }, { serviceName: "otelcol" }],
   ["a list that has not arrived", false, { build: "pending" }],

@@ -14,9 +14,9 @@ const ENDPOINT = `http://127.0.0.1:\${env:${COUNTS_PORT_VARIABLE}:-${COUNTS_PORT
 
 /** A sample agent stands for a host with a current updater and the fleet's collector. */
 export function whyUncounted({ spec }: Fleet, agent: FleetAgent, version: string): string | undefined {
-  if (agent.counting !== undefined) return hostObstacle(agent.counting, agent.serviceName, [agent.version, version]);
+  if (agent.counting !== undefined) return hostObstacle(agent.counting, agent.serviceName, agent.version, version);
   const distribution = spec.version?.distribution ?? (agent.serviceName || "otelcol-contrib");
-  return hostObstacle({ hasListener: true, build: "unreported" }, distribution, [version]);
+  return hostObstacle({ hasListener: true, build: "unreported" }, distribution, version, version);
 }
 
 export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): Counting | undefined {
@@ -24,6 +24,12 @@ export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): C
   if (setting === undefined || whyUncounted(fleet, agent, version) !== undefined) return undefined;
   return { attributes: setting.attributes ?? [], endpoint: ENDPOINT };
 }
+
+/** For rendering a configuration that a rollback restores together with `version`. */
+export const returningTo = <Agent extends FleetAgent>(agent: Agent, version: string | null): Agent =>
+  version === null || agent.counting === undefined
+    ? agent
+    : { ...agent, counting: { ...agent.counting, returnsTo: version } };
 
 /** For running a configuration away from its hosts. */
 export const uncounted = (fleet: Fleet): Fleet => ({ ...fleet, spec: { ...fleet.spec, countServices: undefined } });

@@ -36,7 +36,7 @@ type PastTarget = {
   wasOffered: boolean;
   hasReturned: boolean;
 } & Record<"from" | "to" | "back", WantedState>;
-export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
+export type HostPast = Pick<RollbackHost, "runs" | "incoming" | keyof Downgrades> & {
   /** The host is in the rollout's fleet, even if that fleet has been renamed. */
   isMember: boolean;
   /** The host's targets in the rollout and the later ones, oldest first. */
@@ -46,8 +46,8 @@ export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
   hasSpread: boolean;
   /** For a host that joined after the rollout was planned: the versions of the undone rollouts. Otherwise empty. */
   joinedWith: readonly string[];
-  /** The fleet's good state from before the rollout, rendered for this host. */
-  baseline: () => WantedState | null;
+  /** The fleet's good state from before the rollout, rendered for this host and the version that it returns to. */
+  baseline: (returnsTo?: string | null) => WantedState | null;
   /** Whether the host's configuration has all settings that the rollout changed. */
   keepsChange: () => boolean;
 };
@@ -56,15 +56,19 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
   const { targets, runs, incoming, isMember, caughtUp } = host;
   // In a later rollout, only a host from another fleet started from a state without this change.
   const first = targets[0]?.isOwn === true || targets[0]?.isNewcomer === true ? targets[0] : undefined;
-  const beforeIn = (part: keyof WantedState): string | null => {
+  const beforeIn = (part: keyof WantedState, returnsTo?: string | null): string | null => {
     const own = first?.back[part] ?? first?.from[part] ?? null;
     const value = runs[part] ?? "";
     if (own !== null && (first?.isNewcomer === true || !caughtUp.includes(value))) return own;
-    return host.baseline()?.[part] ?? own ?? (part === "version" && caughtUp.includes(value) ? host.stepDown : null);
+    return (
+      host.baseline(returnsTo)?.[part] ?? own ?? (part === "version" && caughtUp.includes(value) ? host.stepDown : null)
+    );
   };
   // A first configuration cannot be rolled back, but later configurations can be rolled back to it.
   const initial = isMember && first?.to.config !== (incoming?.config ?? runs.config) ? first?.to.config : null;
-  const before = { version: beforeIn("version"), config: beforeIn("config") ?? initial ?? null };
+  const version = beforeIn("version");
+  const returnsTo = version && rollbackTargetFor(version, runs.version ?? "", host).version;
+  const before = { version, config: beforeIn("config", returnsTo) ?? initial ?? null };
   const isBrought = (part: keyof WantedState, value: string): boolean =>
     caughtUp.includes(value) ||
     (isMember && host.joinedWith.includes(value)) ||

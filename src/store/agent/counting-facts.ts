@@ -15,24 +15,37 @@ export const HAS_LISTENER = `coalesce(
   (select true from (select * from agents where lower(host_name) = lower(a.host_name) offset 0) u
     where a.host_name <> '' and u.collector_uid is null and ${LISTENS} limit 1), false)`;
 
-type Host = { credential: string; componentsHash: string | null; hasListener: boolean };
+type BuildKey = { credential: string; componentsHash: string | null };
+export type CountingRow = BuildKey & {
+  hasListener: boolean;
+  previousVersion: string | null;
+  previousHash: string | null;
+};
 
-const keyOf = (it: Omit<Host, "hasListener">): string => `${it.componentsHash} ${it.credential}`;
+const keyOf = (it: BuildKey): string => `${it.componentsHash} ${it.credential}`;
+const previousOf = (it: CountingRow): BuildKey => ({ credential: it.credential, componentsHash: it.previousHash });
 
-export async function readCountingFacts(db: Db, hosts: readonly Host[]): Promise<(host: Host) => CountingFacts> {
-  const asked = new Map(
-    hosts.filter((it) => it.hasListener && it.componentsHash !== null).map((it) => [keyOf(it), it]),
-  );
+export async function readCountingFacts(
+  db: Db,
+  hosts: readonly CountingRow[],
+): Promise<(host: CountingRow) => CountingFacts> {
+  const keys = hosts.flatMap((it) => (it.hasListener ? [it, previousOf(it)] : []));
+  const asked = new Map(keys.filter((it) => it.componentsHash !== null).map((it) => [keyOf(it), it]));
   const builds = new Map(
     (asked.size === 0 ? [] : await readBuilds(db, [...asked.values()])).map((it) => [keyOf(it), it]),
   );
+  const buildOf = (it: BuildKey): CountingFacts["build"] =>
+    it.componentsHash === null ? "unreported" : (builds.get(keyOf(it)) ?? "pending");
   return (host) => ({
     hasListener: host.hasListener,
-    build: host.componentsHash === null ? "unreported" : (builds.get(keyOf(host)) ?? "pending"),
+    build: buildOf(host),
+    ...(host.previousVersion !== null && {
+      previous: { version: host.previousVersion, build: buildOf(previousOf(host)) },
+    }),
   });
 }
 
-async function readBuilds(db: Db, hosts: readonly Host[]) {
+async function readBuilds(db: Db, hosts: readonly BuildKey[]) {
   const { rows } = await db.query<{
     credential: string;
     componentsHash: string;

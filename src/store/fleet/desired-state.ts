@@ -12,7 +12,7 @@ import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { HAS_LISTENER, readCountingFacts } from "../agent/counting-facts.ts";
+import { HAS_LISTENER, readCountingFacts, type CountingRow } from "../agent/counting-facts.ts";
 
 export type PlanAgent = FleetAgent & {
   /** Hexadecimal hash of the Myriarch configuration that it reports as applied. */
@@ -58,14 +58,13 @@ export const readHasImageVersion = async (db: Db, collector: string): Promise<bo
   (await db.query(`select where ${hasImageVersion("$1::uuid")}`, [collector])).rowCount === 1;
 
 async function readAgents(db: Db, condition: string, values: unknown[]): Promise<PlanAgent[]> {
-  const { rows } = await db.query<
-    Omit<PlanAgent, "counting"> & { credentialName: string | null; hasListener: boolean }
-  >(
+  const { rows } = await db.query<Omit<PlanAgent, "counting"> & CountingRow & { credentialName: string | null }>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
         e.name as "credentialName", ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
         ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData", ${HAS_LISTENER} as "hasListener",
+        a.previous_version as "previousVersion", encode(a.previous_components_hash, 'hex') as "previousHash",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
        from agents a left join configs c on c.hash = a.remote_config_hash
          left join enrollment_tokens e on a.credential = 'token:' || e.id::text
@@ -74,7 +73,7 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
   );
   const countingOf = await readCountingFacts(db, rows);
   return rows.map((row) => {
-    const { credentialName, hasListener: _hasListener, ...agent } = row;
+    const { credentialName, hasListener: _listens, previousVersion: _version, previousHash: _hash, ...agent } = row;
     return Object.assign(agent, { counting: countingOf(row) }, credentialName === null ? {} : { credentialName });
   });
 }

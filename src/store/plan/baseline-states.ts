@@ -1,6 +1,7 @@
 /** Renders a fleet's last known good state for its hosts. */
 import { hash } from "node:crypto";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
+import { returningTo } from "../../domain/fleet/count-services.ts";
 import { renderConfig } from "../../domain/fleet/render.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
 import { findObject, type Objects } from "../../domain/gitops/snapshot.ts";
@@ -33,8 +34,8 @@ export function renderInto(
 }
 
 export type BaselineStates = {
-  /** Returns a host's last known good state, rendering it on demand. */
-  of: (uid: string) => WantedState | null;
+  /** Returns a host's last known good state, rendering it on demand. `returnsTo`: see `CountingFacts`. */
+  of: (uid: string, returnsTo?: string | null) => WantedState | null;
   /** Hosts that the baseline's commit gives to another fleet, or to none, and that a later commit moved in. */
   newcomers: ReadonlySet<string>;
   /** The configurations rendered so far. Store them before a target refers to them. */
@@ -86,7 +87,7 @@ async function readStates(
   }
   const own = rendererOf(snapshot, baseline, agents, configs);
   const newcomers = new Set([...outsiders, ...[...assigned.keys()].filter((uid) => homes.has(homeOf(uid)))]);
-  return { of: (uid) => (homes.get(homeOf(uid)) ?? own)(uid), newcomers, configs };
+  return { of: (uid, returnsTo) => (homes.get(homeOf(uid)) ?? own)(uid, returnsTo), newcomers, configs };
 }
 
 /** The last known good state of the fleet that had this name in the commit of `at`, even if a new fleet has it now. */
@@ -110,13 +111,14 @@ function rendererOf(
   // Most fleets run their last known good state, so this is rarely needed.
   let byUid: Map<string, PlanAgent> | undefined;
   let identify: ReturnType<typeof identifier> | undefined;
-  return (uid) => {
+  return (uid, returnsTo = null) => {
     byUid ??= new Map(agents.map((agent) => [agent.uid, agent]));
     identify ??= identifier(snapshot, agents);
     const agent = byUid.get(uid);
     if (fleet === undefined || agent === undefined) return null;
     const isOwn = agent.hasImageVersion === true;
-    const { config } = renderInto(configs, snapshot, fleet, agent, isOwn ? null : renderVersion, identify(agent));
+    const host = returningTo(agent, returnsTo);
+    const { config } = renderInto(configs, snapshot, fleet, host, isOwn ? null : renderVersion, identify(agent));
     return { version: isOwn ? null : version, config };
   };
 }

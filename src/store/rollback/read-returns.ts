@@ -67,7 +67,7 @@ export async function readReturns(
       isReplaced: replaced.has(uid),
       isNew: firstSeenAt > row.createdAt,
       isNewcomer: states.newcomers.has(uid),
-      baseline: () => states.of(uid),
+      baseline: (returnsTo) => states.of(uid, returnsTo),
       hasArchive: (version) => offerable.has(buildText({ distribution, version, os, arch })),
     };
     return decideReturn(change, facts) ?? [];

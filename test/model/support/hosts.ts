@@ -52,6 +52,8 @@ export type Host = NewHost & {
   cannotInstall?: string | undefined;
   /** Selects the configurations with which the collector cannot start, as if a required file were missing. */
   cannotRun?: ((config: Config) => boolean) | undefined;
+  /** The hash of a version's components, and whether that build can start a configuration that counts by service. */
+  buildOf?: (version: string) => { hash: Buffer | null; canCount: boolean };
   unanswered: Receipt | undefined;
   /** A batch size with which only this host delivers nothing. */
   losesWith?: number;
@@ -84,6 +86,7 @@ const COLUMNS = {
   packageStatus: "package_status",
   updateAttempt: "update_attempt",
   version: "version",
+  componentsHash: "components_hash",
   connected: "connected",
   healthy: "healthy",
   healthySince: "healthy_since",
@@ -215,7 +218,11 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
       await refuse(receipt);
       return true;
     }
-    if (config !== null && host.cannotRun?.(config) === true) {
+    const build = host.buildOf?.(version);
+    if (
+      config !== null &&
+      (host.cannotRun?.(config) === true || (config.countsServices && build?.canCount === false))
+    ) {
       await refuse(receipt);
       // An updater restores the previous version and configuration, but a supervisor leaves its collector down.
       if (receipt.version === undefined) await setHealthy(host, false);
@@ -230,6 +237,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     const applied = { remoteConfigHash: configHash, appliedConfigHash: configHash };
     await report(host.uid, {
       version,
+      ...(build && { componentsHash: build.hash }),
       ...(configHash !== undefined && { ...applied, remoteConfigStatus: CONFIG_STATUS.applied }),
       ...(isChange && { healthy: true, healthySince: clock.tick() }),
     });

@@ -1,5 +1,6 @@
 /** The Git repository of the model tests: an inventory, and fleets with a policy and two independent settings each. */
 import { parse } from "yaml";
+import { isCounting } from "../../../src/domain/collector/counting.ts";
 import type { GitObject } from "../../../src/domain/gitops/kinds.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { applicable, validateRevision } from "../../../src/domain/gitops/validate.ts";
@@ -8,7 +9,7 @@ import { applicable, validateRevision } from "../../../src/domain/gitops/validat
 export const VERSIONS = Array.from({ length: 40 }, (_, i) => `0.${160 + i}.0`);
 export const INSTALLED = "0.160.0";
 
-export type Config = { batch: number; sampling: number };
+export type Config = { batch: number; sampling: number; countsServices?: true };
 export type Wave = { name: string; upTo: number | string; approval?: "required" | "two_person"; bake?: `${number}m` };
 export type Policy = {
   waves: Wave[];
@@ -118,6 +119,7 @@ const fleetSpec = ({
   priority,
   follows,
   isEphemeral,
+  countsServices,
   addresses,
 }: Fleet): object => ({
   // `In` needs at least one value.
@@ -129,6 +131,7 @@ const fleetSpec = ({
   blueprint: fleet,
   version: { target: version },
   rolloutPolicy: fleet,
+  ...(countsServices && { countServices: {} }),
   ...(isEphemeral && { hosts: { ephemeral: true } }),
   ...(follows !== undefined && { follows: { fleet: follows, soak: `${SOAK_MINUTES}m` } }),
 });
@@ -177,6 +180,7 @@ export function readConfig(body: Uint8Array): Config | null {
     const config = processors && {
       batch: processors.batch.send_batch_size,
       sampling: exporters.debug.sampling_initial,
+      ...(isCounting(text) && { countsServices: true as const }),
     };
     parsed.set(text, config ?? null);
   }
@@ -184,6 +188,6 @@ export function readConfig(body: Uint8Array): Config | null {
 }
 
 export const isSameConfig = (a: Config | null, b: Config | null): boolean =>
-  a?.batch === b?.batch && a?.sampling === b?.sampling;
+  a?.batch === b?.batch && a?.sampling === b?.sampling && a?.countsServices === b?.countsServices;
 export const configText = (config: Config | null): string =>
   config === null ? "no configuration" : `batch ${config.batch}, sampling ${config.sampling}`;

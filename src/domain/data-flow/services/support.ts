@@ -2,12 +2,17 @@
 import { compareVersions, isSemver } from "../../updater/version.ts";
 
 /**
- * `build.names` are as `availableNames` returns them, with both names of a renamed type. `build` is `pending` until the
+ * `names` are as `availableNames` returns them, with both names of a renamed type. A build is `pending` until the
  * collector has sent its list, and `unreported` if it never will.
  */
+type Build = { names: readonly string[]; hasOtlpHttp: boolean } | "pending" | "unreported";
 export type CountingFacts = {
   hasListener: boolean;
-  build: { names: readonly string[]; hasOtlpHttp: boolean } | "pending" | "unreported";
+  build: Build;
+  /** What the host ran before its present version. */
+  previous?: { version: string; build: Build };
+  /** The version that a rollback restores with this configuration, if that is not the fleet's. */
+  returnsTo?: string;
 };
 
 export const COUNTING_NEEDS = [
@@ -23,19 +28,33 @@ const FIRST_VERSION = "0.146.0";
 const OWN_NUMBERING_BELOW = "0.100.0";
 const COMPLETE_DISTRIBUTIONS = new Set(["otelcol-contrib", "otelcol-k8s"]);
 
-/** `versions`: the running and the desired one, because the configuration can reach a host before or after its package. */
+/** Both versions must be able to count, because the configuration can reach a host before or after its package. */
 export function hostObstacle(
-  { hasListener, build }: CountingFacts,
+  { hasListener, build, previous, returnsTo }: CountingFacts,
   distribution: string,
-  versions: readonly string[],
+  running: string,
+  desired: string,
 ): string | undefined {
   if (!hasListener) return "the host has no updater of 0.6.0 or later";
   const isComplete = COMPLETE_DISTRIBUTIONS.has(distribution);
+  const versions = [running, desired, returnsTo ?? desired];
   const isOld = (it: string): boolean =>
     compareVersions(it, FIRST_VERSION) < 0 && (isComplete || compareVersions(it, OWN_NUMBERING_BELOW) >= 0);
   if (versions.some((it) => isSemver(it) && isOld(it))) return `the collector is older than ${FIRST_VERSION}`;
+  const buildOf = (version: string): Build => {
+    if (version === running) return build;
+    if (version === previous?.version) return previous.build;
+    // A newer build is expected to keep its components, but an older one may never have had them.
+    return isSemver(version) && isSemver(running) && compareVersions(version, running) < 0 ? "unreported" : build;
+  };
+  return versions.map((it) => buildObstacle(buildOf(it), isComplete)).find((it) => it !== undefined);
+}
+
+function buildObstacle(build: Build, isComplete: boolean): string | undefined {
   if (typeof build === "string")
-    return build === "unreported" && isComplete ? undefined : "the collector has not reported its components";
+    return build === "unreported" && isComplete
+      ? undefined
+      : "the collector has not reported the components of its running or desired version";
   const missing = COUNTING_NEEDS.filter((it) => !build.names.includes(it));
   if (!build.hasOtlpHttp) missing.push("exporters/otlp_http");
   return missing.length === 0 ? undefined : `the collector lacks ${missing.join(", ")}`;

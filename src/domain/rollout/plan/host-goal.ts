@@ -17,8 +17,8 @@ export type Stage =
   | "choice_dropped";
 export type FleetGoal = {
   stage: Stage;
-  /** The last known good state of a host, or null if there is none. */
-  baseline: (uid: string) => WantedState | null;
+  /** The last known good state of a host, or null if there is none. Its configuration also runs on `returnsTo`. */
+  baseline: (uid: string, returnsTo?: string | null) => WantedState | null;
   /** Some host has run the baseline's configuration. */
   hasBaselineRun: () => boolean;
   /** What the open change does to configurations. */
@@ -57,7 +57,7 @@ export function owedBy(
 ): OwedReturn | null {
   const owed = origin?.owed ?? null;
   if (owed === null) return null;
-  const good = baseline(uid);
+  const good = baseline(uid, owed.version);
   const partOf = (part: keyof WantedState): string | null =>
     is[part] === owed[part] || is[part] === good?.[part] ? null : owed[part];
   const [version, config] = [partOf("version"), partOf("config")];
@@ -178,12 +178,15 @@ function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, h
 }
 
 /** The last known good state, or else what the host ran before the unfinished changes. */
-export function rollbackTargetOf({ baseline, hasBaselineRun }: KnownGood, host: PlanHost): WantedState {
+export function rollbackTargetOf(
+  { baseline, hasBaselineRun }: KnownGood,
+  host: PlanHost,
+  returnsTo?: string | null,
+): WantedState {
   const [good, own] = [baseline(host.uid), ownGoodOf(host)];
-  return {
-    version: good?.version ?? own.version,
-    config: (good !== null && hasBaselineRun() ? good.config : null) ?? own.config,
-  };
+  const version = returnsTo ?? good?.version ?? own.version;
+  const fitting = version === good?.version || version === host.is.version ? good : baseline(host.uid, version);
+  return { version, config: (fitting !== null && hasBaselineRun() ? fitting.config : null) ?? own.config };
 }
 
 /**
@@ -207,8 +210,9 @@ function backVersionOf(good: string | null, { is, origin = null, stepDown }: Pla
 }
 
 export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: PlanTarget): PlanTarget {
-  const { config, ...good } = rollbackTargetOf(baseline, host);
+  const good = rollbackTargetOf(baseline, host);
   const version = host.want.version === good.version ? good.version : backVersionOf(good.version, host);
+  const { config } = version === good.version ? good : rollbackTargetOf(baseline, host, version);
   const wasChanged = host.origin?.wasChanged === true;
   const returnsVersion = version !== null && version !== host.is.version && (wasChanged || target.toVersion !== null);
   const returnsConfig = config !== null && config !== host.is.config && (wasChanged || target.toConfig !== null);

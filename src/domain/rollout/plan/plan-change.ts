@@ -150,6 +150,16 @@ function wantsRollbackTargets({ allowDowngrade }: PlanInput, baseline: KnownGood
   });
 }
 
+/** Catch-up may be sending a configuration that the previous version cannot run, so a return to that version replaces it. */
+function afterCatchUp(
+  { openIn, waiting = null, before, want, is, stepDown }: PlanHost,
+  target: PlanTarget,
+): PlanTarget {
+  const isSending = openIn === "catch_up" && waiting === null && before !== null && before.config !== is.config;
+  const isReturn = target.toVersion !== null && target.toVersion === stepDown;
+  return isSending && isReturn && is.hasConfig ? { ...target, toConfig: want.config } : target;
+}
+
 function changeTargetOf(
   { allowDowngrade, isRenamed }: PlanInput,
   baseline: KnownGood,
@@ -163,7 +173,7 @@ function changeTargetOf(
   const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
   const target = targetOf(host, want);
   if (needsAllowDowngrade(whyLeftOut(allowDowngrade, host)?.code)) return undefined;
-  if (target !== undefined) return withRollbackTarget(baseline, host, target);
+  if (target !== undefined) return withRollbackTarget(baseline, host, afterCatchUp(host, target));
   // After a restore, a host may run a state that came from no known rollout.
   const isBrought = host.origin?.brought.some((part) => part === host.is.version || part === host.is.config) === true;
   if (!wasChanged(host) || !isBrought) return undefined;

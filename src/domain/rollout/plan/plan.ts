@@ -143,7 +143,8 @@ function baselineOf({ proven, hasProvenRun = true, hosts }: PlanInput): KnownGoo
   const newcomers = new Set(
     hosts.flatMap(({ uid, is, isNewcomer }) => (isNewcomer === true && is.hasConfig ? uid : [])),
   );
-  const baseline: KnownGood["baseline"] = (uid) => (proven === null || newcomers.has(uid) ? null : proven(uid));
+  const baseline: KnownGood["baseline"] = (uid, returnsTo) =>
+    proven === null || newcomers.has(uid) ? null : proven(uid, returnsTo);
   let hasRun: boolean | undefined;
   const isRun = (host: PlanHost): boolean =>
     host.is.hasConfig && !host.hasFailed && host.is.config === baseline(host.uid)?.config;

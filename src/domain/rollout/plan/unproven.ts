@@ -7,7 +7,7 @@ import { targetOf, type PlanHost, type WantedState } from "./plan-target.ts";
 export type ProofFacts = {
   hosts: readonly PlanHost[];
   /** The last known good state of a host; null without one. */
-  proven: ((uid: string) => WantedState | null) | null;
+  proven: ((uid: string, returnsTo?: string | null) => WantedState | null) | null;
   /** False if no host is known to have run the last known good configuration. */
   hasProvenRun?: boolean;
   /** The desired state changed while no host could test it. */
