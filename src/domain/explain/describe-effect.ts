@@ -117,7 +117,7 @@ function accepting(allowances: readonly Allowance[]): string[] {
   const [totals, services] = [allowances.filter(({ of }) => of !== "service"), servicesIn(allowances)];
   return [
     totals.length === 0 ? "" : `Accepts as intended: ${totals.map(describeAllowance).join(", ")}.`,
-    services.length === 0 ? "" : `Is refused unless you accept the loss of ${namesText(services)} by name.`,
+    services.length === 0 ? "" : `Accepts the loss of ${namesText(services)}, which the request must name.`,
   ];
 }
 

@@ -45,7 +45,7 @@ export function addControls(parent: Command, context: Context): void {
       command
         .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
         .action(async (name: string, options: ControlOptions) => {
-          if (control === "approve" || control === "resume") await showEvidence(context, control, name);
+          if (control === "approve" || control === "resume") await showEvidence(context, control, name, options);
           await sendControl(context, control, name, options);
         });
   }
@@ -86,7 +86,12 @@ const DETAILS: Partial<Record<ControlName, string>> = {
 };
 
 /** Prints what the change does to the services, and for an approval whether the hosts deliver and match the forecast. */
-async function showEvidence(context: Context, control: "approve" | "resume", name: string): Promise<void> {
+async function showEvidence(
+  context: Context,
+  control: "approve" | "resume",
+  name: string,
+  { acceptLoss = [] }: ControlOptions,
+): Promise<void> {
   const path = rolloutPath(name);
   const api = await context.api();
   // Ignore an error here: the control would fail too, with a better message.
@@ -94,7 +99,10 @@ async function showEvidence(context: Context, control: "approve" | "resume", nam
   const say = (line: string): void => context.io[context.format() === "table" ? "out" : "err"](plain(line));
   if (rollout?.services !== undefined) say(`Services: ${rollout.services.message}`);
   for (const warning of rollout?.warnings ?? []) context.io.err(`Warning: ${plain(warning)}`);
-  if (control === "resume") return;
+  for (const it of acceptLoss.filter((one) => rollout !== undefined && rollout.services?.lost.includes(one) !== true))
+    context.io.err(`Warning: ${plain(it)} is not among the lost services, so its loss is not accepted.`);
+  const resume = rollout?.services && rollout.controls.find((it) => it.name === "resume" && it.allowed);
+  if (control === "resume") return resume && say(`Resume: ${resume.effect}`);
   const delivery = rollout?.delivery;
   const params = { path: { name: path.fleet } };
   const graphs =

@@ -73,7 +73,8 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
   service_silent: (it) =>
     `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""} since this change (${rateText(it.rateBefore ?? 0)} before)`,
-  service_unnamed: (it) => `the ${it.signal} of ${it.names} have had no service name since this change`,
+  service_unnamed: (it) =>
+    `no ${it.signal} have had the name of ${it.names} since this change, and ${it.evidence === "count" ? "unnamed" : "unnamed or newly named"} ${it.signal} have appeared instead`,
   service_fell: (it) => `the ${it.signal} of ${it.names} fell ${it.rates}, far more than the total`,
   service_unseen: (it) => {
     if (it.because === "turned_off") return "the host no longer counts by service";

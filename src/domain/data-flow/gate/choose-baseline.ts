@@ -3,6 +3,7 @@ import { FLOW_TIMING } from "../summary.ts";
 import { hadTraffic, wasFailing, type Baseline, type HostState, type SignalBaseline } from "./baseline.ts";
 import type { FlowState } from "./flow-check.ts";
 import { withFormerLevels } from "./own-allowances.ts";
+import { withEarlierHabits } from "../services/baseline.ts";
 
 /** The host's latest check in any rollout. */
 export type EarlierCheck = {
@@ -28,8 +29,12 @@ export function chooseBaseline(fresh: Baseline | undefined, past: HostPast, nowM
   const [chosen, { earlier }] = [ownOrEarlier(fresh, past, nowMs), past];
   if (chosen === undefined || earlier?.baseline == null || chosen === earlier.baseline) return chosen;
   const { baseline, hadAllowances, state } = earlier;
-  if (!isBackTo(earlier, past.state))
-    return withFormerLevels(chosen, baseline, hadAllowances || state !== "passed", nowMs);
+  if (!isBackTo(earlier, past.state)) {
+    const lowered = hadAllowances || state !== "passed";
+    const habits =
+      chosen.services && baseline.services && withEarlierHabits(chosen.services, baseline.services, chosen.ms, lowered);
+    return withFormerLevels({ ...chosen, ...(habits && { services: habits }) }, baseline, lowered, nowMs);
+  }
   // The few reports since a revert would make a slow service look rare.
   const isShort = chosen.ms < baseline.ms && nowMs - (baseline.takenMs ?? 0) < CURRENT_FOR_MS;
   const { services, former } = baseline;

@@ -101,9 +101,10 @@ export const RULES: readonly Test[] = [
   row("service_silent.host", "sum", "lost", "history", "hold", lostServices("silent", "host")),
   // A regular service is silent, and data without a name has taken its place.
   row("service_unnamed.replaced", "sum", "lost", "count", "revert", lostServices("unnamed", "count")),
-  // The same for an irregular one.
+  // The same for an irregular one, or with a new name.
   row("service_unnamed.quiet", "sum", "lost", "silence", "hold", lostServices("unnamed", "silence")),
   // A service keeps less than half of the share that its exporter keeps, measured by its lowest earlier rate.
+  // At an edited scraper without a declared drop, 15% less is enough.
   row("service_fell.level", "sum", "lost", "rate", "hold", lostServices("fell", "silence")),
   // The same although another changed host delivers it.
   row("service_fell.host", "sum", "lost", "history", "hold", lostServices("fell", "host")),

@@ -143,3 +143,27 @@ function usualPauseMs(seen: readonly Sighting[], endMs: number): number | null {
     ? Math.min(RARE_MS, longest(Infinity))
     : longest(Infinity);
 }
+
+/**
+ * A host that was changed minutes ago has too short a past for a slow service, which therefore keeps its `earlier` habit.
+ * One that has not sent since is kept only while it is not overdue, and unless that change `mayHaveEnded` it.
+ */
+export function withEarlierHabits(
+  own: ServicesBaseline,
+  earlier: ServicesBaseline,
+  ms: number,
+  mayHaveEnded: boolean,
+): ServicesBaseline {
+  if (covers(ms, RECENT_MS) || own.attributes.join() !== earlier.attributes.join()) return own;
+  const groups = own.groups.map((group) => {
+    const habits = new Map(group.services.map((it) => [it.name, it]));
+    for (const it of earlier.groups.find((one) => groupKey(one) === groupKey(group))?.services ?? []) {
+      const [now, pauseMs] = [habits.get(it.name), it.pauseMs ?? 0];
+      const isKept =
+        now === undefined ? !mayHaveEnded && ms < 1.5 * pauseMs : (now.pauseMs ?? 0) < pauseMs && ms < 4 * pauseMs;
+      if (isKept) habits.set(it.name, { ...it, lowRate: 0, isEven: false });
+    }
+    return { ...group, services: [...habits.values()] };
+  });
+  return { ...own, groups };
+}

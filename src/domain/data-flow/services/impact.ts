@@ -9,14 +9,14 @@ import { serviceKey, worstFirst, type ServiceResult, type ServiceState } from ".
 
 const LABELS: Readonly<Record<ServiceState, string>> = {
   silent: "Silent",
-  unnamed: "Lost its name",
+  unnamed: "Name lost or changed",
   fell: "Mostly lost",
   accepted: "Loss accepted",
   awaited: "Not seen yet",
   unknown: "Unknown",
   moved: "Moved to other hosts",
   ended: "Silent on unchanged hosts too",
-  delivered: "Reaches the exporters",
+  delivered: "Seen since the change",
 };
 
 /** Rates are sums over `hosts`. */
@@ -55,7 +55,7 @@ export const namesText = (names: readonly string[], count = names.length): strin
 
 const GROUPS: [label: string, states: ServiceState[]][] = [
   ["Silent since the change", ["silent"]],
-  ["Sent without their name", ["unnamed"]],
+  ["Name lost or changed", ["unnamed"]],
   ["Mostly lost", ["fell"]],
   ["Lost as accepted", ["accepted"]],
   ["Not seen since the change, so unknown", ["awaited", "unknown", "moved", "ended"]],
@@ -87,7 +87,7 @@ export function describeImpact(
   );
   const hosts =
     counted < checked ? `${counted} of ${plural(checked, "changed host")}` : plural(counted, "changed host");
-  const head = missing.length === 0 ? [`No service has gone silent on ${hosts}.`] : missing;
+  const head = missing.length === 0 ? [`Every service of ${hosts} has been seen since the change.`] : missing;
   return [
     ...head,
     ...sentence("Sending less", less),

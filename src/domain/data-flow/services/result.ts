@@ -3,7 +3,7 @@ import type { Allowance } from "../gate/flow-policy.ts";
 import type { Signal } from "../summary.ts";
 
 /**
- * Worst first. `unnamed`: its data arrives without its name. `fell`: it sends far less than the change may drop.
+ * Worst first. `unnamed`: data without a name, or with a new one, has taken its place. `fell`: it sends far less than the change may drop.
  * `awaited`: its silence is still normal. `unknown`: it was not seen, and the change is not blamed. `moved`: other hosts
  * have gained it. `ended`: it is silent on unchanged hosts too.
  */
@@ -33,6 +33,8 @@ export type ServiceResult = {
   basis?: "count" | "silence" | "host";
   /** For a loss: the share that accepting it allows. */
   drop?: number;
+  /** It has arrived in full with the change, so its amount is no longer compared. */
+  isConfirmed?: true;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

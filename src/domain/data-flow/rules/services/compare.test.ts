@@ -9,6 +9,7 @@ import type { FlowSample } from "../../summary.ts";
 import { topologyOf } from "../../topology.ts";
 import { serviceRates } from "../../services/rates.ts";
 import { ServiceTally } from "../../services/tally.ts";
+import { servicesBaseline, withEarlierHabits } from "../../services/baseline.ts";
 
 const [signal, TICK_MS, MINUTE] = ["logs" as const, 15_000, 60_000];
 
@@ -68,13 +69,14 @@ type Options = {
   proved?: boolean;
   isWaived?: boolean;
   minutes?: number;
+  isScraped?: boolean;
   after?: Partial<FlowSample>;
 };
 
 /** The check's state and the audit service's, some minutes after a filter was added. */
 function outcome(
   traffic: Traffic,
-  { other, expected = [], proved, isWaived = false, minutes = 6, after }: Options = {},
+  { other, expected = [], proved, isWaived = false, minutes = 6, after, isScraped }: Options = {},
 ) {
   const frozen = freezeFlowPolicy(dataFlow.parse({ expected }));
   const own = samplesOf(traffic, minutes * MINUTE, true).map((it) => (it.atMs > 0 ? { ...it, ...after } : it));
@@ -93,6 +95,12 @@ function outcome(
     policy: { ...frozen, allowances: declaredAllowances(frozen, "", []) },
     proved: new Set(proved ? ["service logs audit"] : []),
   };
+  for (const it of isScraped ? fixed.change.inputs : [])
+    Object.assign(it, {
+      isChanged: true,
+      before: { ...it.before, everyMs: TICK_MS },
+      after: { ...it.after, everyMs: TICK_MS },
+    });
   let check = startCheck(fixed.baseline, undefined);
   for (let nowMs = TICK_MS; nowMs <= minutes * MINUTE && check.state !== "regressed"; nowMs += TICK_MS) {
     const recent = (all: FlowSample[]) => all.filter(({ atMs }) => atMs <= nowMs && atMs > nowMs - 4 * MINUTE);
@@ -136,7 +144,27 @@ test.each<[string, Traffic, Options, string]>([
   ],
   ["loses its name", then({ shop, "": 30 }), {}, "regressed unnamed count"],
   ["gets the SDK's default name", then({ shop, "unknown_service:java": 30 }), {}, "regressed unnamed count"],
-  ["is renamed", then({ shop, other: 30 }), {}, "unconfirmed silent silence"],
+  ["is renamed", then({ shop, other: 30 }), {}, "unconfirmed unnamed silence"],
+  [
+    "has the SDK's default name, and is dropped",
+    then({ shop, dropped: 30 }, { shop, unknown_service: 30 }),
+    {},
+    "regressed",
+  ],
+  ["gets its first real name", then(USUAL, { shop, unknown_service: 30 }), {}, "passed delivered"],
+  [
+    "ends some time after the change",
+    (ms) => (ms > MINUTE ? THINNED : then({ ...THINNED, audit: 18 })(ms)),
+    TOTAL,
+    "passed delivered",
+  ],
+  [
+    "is a scrape job that keeps only its five status series",
+    then({ shop, audit: 5 }, { shop, audit: 9 }),
+    { isScraped: true },
+    "unconfirmed fell silence",
+  ],
+  ["is an unchanged job of an edited scraper", then(USUAL), { isScraped: true }, "passed delivered"],
   ["stops without a drop", then({ shop }), {}, "unconfirmed silent silence"],
   ["stops where another host delivers it", then({ shop }), { proved: true }, "passed unknown"],
   [
@@ -206,4 +234,14 @@ test("a fleet's rates count an item once, however many exporters get it", () => 
     ["audit", 2, 4],
     [null, 2, 2],
   ]);
+});
+
+test.each([
+  [false, 5 * MINUTE],
+  [true, undefined],
+])("a slow service keeps its habit through a recent change (may have ended: %s)", (mayHaveEnded, pauseMs) => {
+  const all = samplesOf(every(5), 0, false);
+  const [earlier, own] = [servicesBaseline(all), servicesBaseline(all.slice(-9, -1))];
+  const merged = own && earlier && withEarlierHabits(own, earlier, 2 * MINUTE, mayHaveEnded);
+  expect(merged?.groups.map((it) => it.services.find(({ name }) => name === "audit")?.pauseMs)).toEqual([pauseMs]);
 });

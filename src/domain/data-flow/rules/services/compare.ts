@@ -30,7 +30,7 @@ type Case = {
   kept: number;
   elsewhere: ReturnType<typeof createElsewhere>;
 };
-type Verdict = Pick<ServiceResult, "state" | "basis" | "drop" | "exporter">;
+type Verdict = Pick<ServiceResult, "state" | "basis" | "drop" | "exporter" | "isConfirmed">;
 
 /** Undefined if the host counts neither before nor after the change. `proved`: the keys that changed hosts deliver. */
 export function compareServices(
@@ -45,7 +45,7 @@ export function compareServices(
   const elsewhere = createElsewhere(others, check.fromMs ?? host.changedMs);
   // With other identifying attributes, the same data has other names.
   const isComparable = ({ name }: ServiceHabit): boolean =>
-    !lacksName(name, past?.attributes.join() === now.attributes.join() ? [] : (past?.attributes ?? []));
+    past?.attributes.join() === now.attributes.join() || !lacksName(name, past?.attributes ?? []);
   const compared = (past === undefined ? [] : outletsOf(past, now, host)).flatMap((outlet) =>
     outlet.before.services.map((habit): ServiceResult => {
       const [id, count] = [{ signal: outlet.before.signal, name: habit.name }, countOf(habit, outlet, host)];
@@ -131,8 +131,11 @@ function evaluateSilence(at: Case): Verdict {
   const isRegular = (habit.pauseMs ?? Infinity) <= REGULAR_MS && host.age !== "old";
   const isUnnamed = outlet.isTouched && outlet.unnamed >= Math.max(missing, (unnamedRate * ms) / 1000);
   const isCounted = isUnnamed || outlet.dropped >= missing;
-  const isSuspect =
-    isCounted || outlet.mayCut || (outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing);
+  const isRenamed = outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing;
+  // Data that had no real name may get one.
+  if (isRenamed && !isCounted && lacksName(habit.name, host.baseline.services?.attributes ?? []))
+    return { state: "unknown" };
+  const isSuspect = isCounted || isRenamed || outlet.mayCut;
   const isOdd = isRegular && outlet.isTouched && !isProved && !hasRemoteSenders(host) && signals[signal].accepted > 0;
   const isExcused = isProved && !isCounted && (hasRemoteSenders(host) || !isRegular || !isSuspect);
   // An undeclared drop reverts the host soon, and that stop should already name the service.
@@ -141,7 +144,10 @@ function evaluateSilence(at: Case): Verdict {
   const isNotDue = outlet.isFiltered && !isProved && quietMs(at) < Infinity && ms < 1.5 * (habit.pauseMs ?? 0);
   if (isExcused || waitMs === Infinity) return { state: isNotDue ? "awaited" : "unknown" };
   if (ms < waitMs - host.policy.windowMs / 10) return { state: isProved ? "unknown" : "awaited" };
-  const [state, exporter = ""] = [isUnnamed ? "unnamed" : "silent", outlet.ids.at(-1)] as const;
+  const [state, exporter = ""] = [
+    isUnnamed || (outlet.renamed >= missing && !isCounted && !isProved) ? "unnamed" : "silent",
+    outlet.ids.at(-1),
+  ] as const;
   if ([...outlet.all.values()].some((it) => it.has(habit.name))) return { state, exporter, basis: "silence", drop: 1 };
   if (!isUnnamed && hasMoved(at, habit.rate)) return { state: "moved" };
   const hasEnded = earlier?.state === "ended" || at.elsewhere(signal, habit.name).silentMs >= waitMs / 2;
@@ -156,7 +162,14 @@ function evaluateSilence(at: Case): Verdict {
 function evaluateAmount(count: number, at: Case): Verdict {
   const { habit, outlet, host, earlier, isProved } = at;
   const { ms } = host.ledger.total;
-  const [least, usual] = [(habit.lowRate * at.kept * Math.max(0, ms - outlet.lagMs)) / 2000, (habit.rate * ms) / 1000];
+  // Scrapes hardly vary, and a job keeps `up` and four other series even if it loses all its own.
+  const [tolerated, lateMs] =
+    outlet.isScrapeEdited && habit.isEven && at.kept > 0.9 ? [0.85, habit.pauseMs ?? 0] : [0.5, 0];
+  const least = (tolerated * habit.lowRate * at.kept * Math.max(0, ms - outlet.lagMs - lateMs)) / 1000;
+  const usual = (habit.rate * ms) / 1000;
+  // A service that has arrived in full with the change may still end or move.
+  const isFull = covers(ms, quietMs(at)) && count >= Math.max(MIN_ITEMS, 0.9 * usual * (1 - at.drop) * outlet.passed);
+  if (earlier?.isConfirmed === true || (isFull && habit.isEven)) return { state: "delivered", isConfirmed: true };
   const isRenamed = outlet.isTouched && outlet.unnamed + outlet.renamed >= least;
   // A gateway's share of a service changes with each restart.
   const mayFall =
@@ -165,7 +178,8 @@ function evaluateAmount(count: number, at: Case): Verdict {
   const isDue = host.age === "current" && covers(ms, Math.max(quietMs(at), habit.isEven ? 0 : LEVEL_MS));
   // A few items do not end a silence that has held the rollout.
   const stays =
-    earlier?.basis !== undefined && recentCount(at) < (habit.lowRate * at.kept * host.ledger.recent.ms) / 2000;
+    earlier?.basis !== undefined &&
+    recentCount(at) < (tolerated * habit.lowRate * at.kept * host.ledger.recent.ms) / 1000;
   if (count >= least || least < MIN_ITEMS || !mayFall || !(earlier?.basis === undefined ? isDue : stays))
     return { state: "delivered" };
   if (hasMoved(at, habit.rate * at.kept)) return { state: "moved" };

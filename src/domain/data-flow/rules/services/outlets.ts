@@ -36,6 +36,7 @@ export type Outlet = {
   mayCut: boolean;
   /** It edits a path with a filter, whether or not that has dropped anything yet. */
   isFiltered: boolean;
+  isScrapeEdited: boolean;
 };
 
 export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
@@ -84,6 +85,9 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         dropped: declared < 1 ? 0 : newDrops(signal, scene),
         unnamed: sumOf(own, (it) => unnamedIn(it, now.attributes)) - usual("unnamedRate"),
         renamed: sumOf([...counts], ([name, count]) => (isNew(name) ? count : 0)),
+        isScrapeEdited: change.inputs.some(
+          (it) => it.signal === signal && it.isChanged && (it.after?.everyMs ?? 0) > 0,
+        ),
         hasRest: own.some(({ rest }) => rest > 0),
         ...editsOf(signal, id, scene),
       };
