@@ -154,7 +154,9 @@ const MOMENTS = 12;
 
 /** With the usual queue, the only items that can still come are the latest ones. A quiet moment has the fewest. */
 function marginsOf(route: Route, limit: number, share: number, { ledger }: Scene): Partial<Measure> {
-  const [lagMs, isBehind] = [route.delayMs + UNDERWAY_MS, isLong(exportedOn(route, ledger.total))];
+  // A long batch spans reports, each of which may have come a little late.
+  const delayMs = route.delayMs + Math.min(route.delayMs, FLOW_TIMING.inFlightMs);
+  const [lagMs, isBehind] = [delayMs + UNDERWAY_MS, isLong(exportedOn(route, ledger.total))];
   const late = ledger.samples.slice(-MOMENTS).map((it) => {
     const queue = exportedOn(route, totalsOf([it]));
     if (isBehind || isStalled(queue) || hasGrown(queue, route.before?.fill, 0)) return Infinity;
