@@ -110,6 +110,10 @@ export const isTrouble = ({ result }: Pick<Finding, "result">): boolean => resul
 export const isServiceLoss = ({ result, details }: Finding): boolean =>
   result === "lost" && details?.services !== undefined;
 
+/** A processor that dropped some items before may only have had a burst of them. */
+export const mayBeBurst = ({ rule, expected, offered }: Finding): boolean =>
+  rule === "processor_drops" && expected < offered;
+
 /** The part of what went in that did not come out. */
 export const lostShare = ({ offered, measured }: Pick<Amounts, "offered" | "measured">): number =>
   offered > measured ? (offered - measured) / offered : 0;

@@ -58,7 +58,7 @@ const TO_DO: Record<FailureClass, ToDo> = {
   already_unhealthy:
     "read the collector's log with `myrctl logs HOST` or on the host, and repair the host; its failure does not count against the change",
   data_flow: (may) =>
-    `commit a fix or revert the change; if the drop is intended for every service that it affects, and exports neither fail nor stall, ${may("resume") ? "resume with a reason, or " : ""}add it to dataFlow.expected in the policy${may("retry") ? " and retry" : ""}`,
+    `commit a fix or revert the change; if the drop is intended for every service that it affects, and exports neither fail nor stall, ${may("resume") ? "resume with a reason and the name of each lost service, or " : ""}add it to dataFlow.expected in the policy${may("retry") ? " and retry" : ""}`,
 };
 
 /**

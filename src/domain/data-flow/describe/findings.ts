@@ -1,7 +1,15 @@
 /** Every sentence about a finding. None has a host's own error text, because they reach notifications. */
 import { listText, plural } from "../../plural.ts";
 import { MERGED_POINTS } from "../complaints.ts";
-import { isServiceLoss, lostShare, siteKey, type Details, type Finding, type RuleName } from "../finding.ts";
+import {
+  isServiceLoss,
+  lostShare,
+  mayBeBurst,
+  siteKey,
+  type Details,
+  type Finding,
+  type RuleName,
+} from "../finding.ts";
 import { memoryText, percentText, rateText } from "../gate/figures.ts";
 import { BLIND_CHANGE, type GateFinding } from "../gate/flow-check.ts";
 import { changeText, marginText } from "../gate/forecasts.ts";
@@ -141,7 +149,7 @@ export function describeVerdict(first: GateFinding, all: readonly GateFinding[])
   const same = signalsOf(first, all).filter((it) => it !== first.site.signal);
   // An exporter or a rate shows only the effect of what the collector discards.
   const causes = ["requests_rejected", "traces_evicted", ...(isServiceLoss(first) ? ["processor_drops"] : [])];
-  const cause = all.find((it) => it !== first && causes.includes(it.rule));
+  const cause = all.find((it) => it !== first && causes.includes(it.rule) && !mayBeBurst(it));
   const held = all.find(
     (it) => first.action === "outage" && it.action === "hold" && it.sinceMs < first.sinceMs && it.rule !== first.rule,
   );

@@ -1,7 +1,7 @@
 /** Turns a host's findings into the state of its check. */
 import { listText } from "../../plural.ts";
 import { describeFinding, describeHarm, describeOpen, describeUnknown, describeVerdict } from "../describe/findings.ts";
-import { isServiceLoss, isTrouble, siteKey } from "../finding.ts";
+import { isServiceLoss, isTrouble, mayBeBurst, siteKey } from "../finding.ts";
 import { covers } from "../ledger.ts";
 import { hasDelivered } from "../rules/output.ts";
 import type { HostScene } from "../rules/scene.ts";
@@ -99,7 +99,9 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   if (state === "backend") return { ...next, allowances: [] };
   if (state === "unconfirmed") return { ...next, allowances: acceptable(found), cause: causeOf(found) };
   // A service can decide before the total is firm. The same resume must accept both.
-  const accepted = found.some(isServiceLoss) ? [...found, ...findings.filter(isCountedLoss)] : found;
+  const accepted = found.some(isServiceLoss)
+    ? [...found, ...findings.filter((it) => isCountedLoss(it) && !mayBeBurst(it))]
+    : found;
   const allowances = largest(accepted.flatMap((it) => it.allowances ?? []));
   return { ...next, allowances, harm: describeHarm(first, findings) };
 }

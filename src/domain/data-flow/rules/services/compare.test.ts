@@ -184,6 +184,7 @@ test.each<[string, Traffic, Options, string]>([
   ["returns", (ms) => (ms > 0 && ms < 2 * MINUTE ? { shop } : USUAL), {}, "passed delivered"],
   ["was a short job", (ms) => (ms > -3 * MINUTE && ms <= 0 ? USUAL : { shop }), {}, "passed unknown"],
   ["had stopped before", (ms) => (ms < -2 * MINUTE ? USUAL : { shop }), {}, "passed unknown"],
+  ["is replaced just after the change", (ms) => (ms > TICK_MS ? { shop, next: 30 } : USUAL), {}, "passed delivered"],
   ["is rare", every(40), {}, "passed unknown"],
   ["is slow, and not due", every(5), {}, "checking awaited"],
   ["is slow, and not due in an overridden wave", every(5), { isWaived: true }, "checking awaited"],

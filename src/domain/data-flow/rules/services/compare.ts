@@ -108,7 +108,7 @@ function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: C
   if (thinnedMs > 5 * rareWaitMs(policy)) return Infinity;
   return Math.max(
     policy.windowMs,
-    Math.min(LONGEST * rareWaitMs(policy), Math.max(pauses * pauseMs, thinnedMs)) + outlet.lagMs,
+    Math.min(LONGEST * rareWaitMs(policy), Math.max(pauses * Math.max(pauseMs, 1000 / rate), thinnedMs)) + outlet.lagMs,
   );
 }
 
@@ -128,7 +128,9 @@ function evaluateSilence(at: Case): Verdict {
   const [{ ms, signals }, { signal, unnamedRate }] = [host.ledger.total, outlet.before];
   if (at.kept === 0) return { state: "accepted" };
   const [missing, wasLost] = [Math.max(1, (habit.rate * at.kept * ms) / 2000), earlier?.drop === 1];
-  const isRegular = (habit.pauseMs ?? Infinity) <= REGULAR_MS && host.age !== "old";
+  // A few items say little about how long the next pause can be.
+  const isKnown = (habit.rate * host.baseline.ms) / 1000 >= MISSED_ITEMS;
+  const isRegular = isKnown && (habit.pauseMs ?? Infinity) <= REGULAR_MS && host.age !== "old";
   const isUnnamed = outlet.isTouched && outlet.unnamed >= Math.max(missing, (unnamedRate * ms) / 1000);
   const isCounted = isUnnamed || outlet.dropped >= missing;
   const isRenamed = outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing;
@@ -139,7 +141,11 @@ function evaluateSilence(at: Case): Verdict {
   const isOdd = isRegular && outlet.isTouched && !isProved && !hasRemoteSenders(host) && signals[signal].accepted > 0;
   const isExcused = isProved && !isCounted && (hasRemoteSenders(host) || !isRegular || !isSuspect);
   // An undeclared drop reverts the host soon, and that stop should already name the service.
-  const waitMs = wasLost ? 0 : isSuspect || isOdd ? quietMs(at, isCounted && isRegular ? 2 : 4) : Infinity;
+  const waitMs = wasLost
+    ? 0
+    : isSuspect || isOdd
+      ? quietMs(at, isCounted && isRegular && habit.isEven ? 2 : 4)
+      : Infinity;
   // A filter shows what it does to a service only when that sends again.
   const isNotDue = outlet.isFiltered && !isProved && quietMs(at) < Infinity && ms < 1.5 * (habit.pauseMs ?? 0);
   if (isExcused || waitMs === Infinity) return { state: isNotDue ? "awaited" : "unknown" };
@@ -170,10 +176,10 @@ function evaluateAmount(count: number, at: Case): Verdict {
   // A service that has arrived in full with the change may still end or move.
   const isFull = covers(ms, quietMs(at)) && count >= Math.max(MIN_ITEMS, 0.9 * usual * (1 - at.drop) * outlet.passed);
   if (earlier?.isConfirmed === true || (isFull && habit.isEven)) return { state: "delivered", isConfirmed: true };
-  const isRenamed = outlet.isTouched && outlet.unnamed + outlet.renamed >= least;
+  const isUnnamed = outlet.isTouched && outlet.unnamed >= least;
   // A gateway's share of a service changes with each restart.
   const mayFall =
-    isRenamed ||
+    isUnnamed ||
     (outlet.mayThin && (!hasRemoteSenders(host) || host.ledger.total.signals[outlet.before.signal].filtered >= least));
   const isDue = host.age === "current" && covers(ms, Math.max(quietMs(at), habit.isEven ? 0 : LEVEL_MS));
   // A few items do not end a silence that has held the rollout.
