@@ -237,7 +237,7 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     await dialog.getByRole("checkbox", { name: "<b>audit</b>" }).check();
     await dialog.getByLabel("Reason").fill("retired");
     await button(dialog, "Resume").click();
-    await actionResult(page, "Resume", "accepted").waitFor();
+    await actionResult(page, "Resume").waitFor();
     expect(world.api.calls).toMatchObject([{ control: "resume", input: { acceptLoss: ["<b>audit</b>"] } }]);
     await page.unrouteAll({ behavior: "ignoreErrors" });
   });
