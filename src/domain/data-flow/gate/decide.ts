@@ -29,9 +29,7 @@ export function decide(at: Case): FlowCheck {
       next.state === "unconfirmed"
         ? at.findings.toSorted((a, b) => Number(b.action === "hold") - Number(a.action === "hold"))
         : [...at.findings],
-    isLosing:
-      at.findings.some((it) => isStop(it) && (isCountedLoss(it) || it.rule === "export_fails")) ||
-      lostIn(at.findings).length > 0,
+    isLosing: at.findings.some((it) => isStop(it) && (isCountedLoss(it) || it.rule === "export_fails")),
     waitsFromMs: isWaiting ? (check.waitsFromMs ?? nowMs) : next.waitsFromMs,
     suspectMs: suspects.some(isTrouble) ? (check.suspectMs ?? nowMs) : undefined,
     sustainedMs: compared[0]?.askedMs ?? null,
@@ -123,7 +121,7 @@ const isCountedLoss = ({ result, evidence, caveat }: GateFinding): boolean =>
   result === "lost" && evidence === "count" && caveat === undefined;
 
 function causeOf(holds: readonly GateFinding[]): DoubtCause | undefined {
-  if (holds.some(isCountedLoss) || lostIn(holds).length > 0) return "lost";
+  if (holds.some(isCountedLoss)) return "lost";
   if (holds.some((it) => it.rule === "next_fleet_fails")) return "next_fleet";
   if (holds.every((it) => it.evidence === "history")) return "rate";
   if (holds[0]?.details?.because === "turned_off") return "metrics_off";

@@ -154,14 +154,14 @@ const MOMENTS = 12;
 
 /** With the usual queue, the only items that can still come are the latest ones. A quiet moment has the fewest. */
 function marginsOf(route: Route, limit: number, share: number, { ledger }: Scene): Partial<Measure> {
-  // A long batch spans reports, each of which may have come a little late.
-  const delayMs = route.delayMs + Math.min(route.delayMs, FLOW_TIMING.inFlightMs);
-  const [lagMs, isBehind] = [delayMs + UNDERWAY_MS, isLong(exportedOn(route, ledger.total))];
+  const [lagMs, isBehind] = [route.delayMs + UNDERWAY_MS, isLong(exportedOn(route, ledger.total))];
   const late = ledger.samples.slice(-MOMENTS).map((it) => {
     const queue = exportedOn(route, totalsOf([it]));
     if (isBehind || isStalled(queue) || hasGrown(queue, route.before?.fill, 0)) return Infinity;
     const fromMs = it.atMs - lagMs - (isEmpty(queue) ? 0 : FLOW_TIMING.inFlightMs);
-    const [arrived, left] = [ledger.after(fromMs).recent, ledger.after(it.atMs).recent];
+    // The sum can have a first report that the samples lack, whose items a long batch still holds.
+    const isAll = fromMs <= ledger.recent.endMs - ledger.recent.ms;
+    const [arrived, left] = [isAll ? ledger.total : ledger.after(fromMs).recent, ledger.after(it.atMs).recent];
     return share * acceptedOn(route, arrived) - exportedOn(route, left).sent - exportedOn(route, left).failed;
   });
   const [most, usual] = [Math.min(...late), Math.min(...late, (limit * lagMs) / ledger.total.ms)];

@@ -22,6 +22,7 @@ const LABELS: Readonly<Record<ServiceState, string>> = {
 /** Rates are sums over `hosts`. */
 export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "before" | "after"> & {
   label: string;
+  isLess: boolean;
   hosts: number;
 };
 
@@ -39,6 +40,7 @@ export function serviceRows(results: readonly ServiceResult[]): ServiceRow[] {
       signal: shown.signal,
       name: shown.name,
       state: shown.state,
+      isLess: all.some((it) => it.isLess),
       label: LABELS[shown.state],
       before: sum("before"),
       after: sum("after"),
@@ -77,7 +79,7 @@ export function describeImpact(
     own.length === 0 ? [] : [`${label}: ${namesText(own.map(named))}.`];
   const keptOf = ({ before, after }: ServiceRow): number => (after ?? 0) / (before ?? 1);
   const less = compared
-    .filter((it) => it.state === "delivered" && keptOf(it) < NOTABLE)
+    .filter((it) => it.state === "delivered" && it.isLess && keptOf(it) < NOTABLE)
     .toSorted((a, b) => keptOf(a) - keptOf(b));
   const missing = GROUPS.flatMap(([label, states]) =>
     sentence(

@@ -35,6 +35,8 @@ export type ServiceResult = {
   drop?: number;
   /** It has arrived in full with the change, so its amount is no longer compared. */
   isConfirmed?: true;
+  /** Neither its pauses nor a batch explain its lower rate. */
+  isLess?: true;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

@@ -57,7 +57,8 @@ export function compareServices(
         : count > 0
           ? evaluateAmount(count, at)
           : evaluateSilence(at);
-      return { ...id, before: habit.rate, after: rateOf(count, ledger.total.ms), ...verdict };
+      const rates = { before: habit.rate, after: rateOf(count, ledger.total.ms) };
+      return { ...id, ...rates, ...verdict, ...(sendsLess(count, at) && { isLess: true }) };
     }),
   );
   const added = now.groups.flatMap(({ signal, counts }) =>
@@ -72,6 +73,12 @@ export function compareServices(
     }),
   );
   return oneEach([...compared.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
+}
+
+/** Items that are not due yet, or wait in a batch, are not missing. */
+function sendsLess(count: number, { habit, outlet, host }: Case): boolean {
+  const due = (habit.rate * (host.ledger.total.ms - outlet.lagMs - (habit.pauseMs ?? Infinity))) / 1000;
+  return due >= MIN_ITEMS && count < 0.9 * due;
 }
 
 const oneEach = (all: readonly ServiceResult[]): ServiceResult[] =>
