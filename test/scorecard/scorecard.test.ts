@@ -1,4 +1,4 @@
-/** The gate's targets on recordings of real collectors. `vitest -u` rewrites the tables in docs/reference/scorecard.md. */
+/** The gate's targets on recordings of real collectors. `vitest -u` rewrites the verdicts and docs/reference/scorecard.md. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
@@ -13,6 +13,7 @@ const PAGE = fileURLToPath(new URL("../../docs/reference/scorecard.md", import.m
 const RECORDINGS = {
   tuning: readRecordings("tuning"),
   "held-out": readRecordings("held-out"),
+  "held-out-2": readRecordings("held-out-2"),
   pipelines: readRecordings("pipelines"),
 };
 
@@ -30,6 +31,7 @@ function scoreOf(results: readonly Result[]) {
   const times = harmful.flatMap(({ isStopped, stopMs }) => (isStopped ? (stopMs ?? []) : [])).toSorted((a, b) => a - b);
   return {
     harmful: harmful.length,
+    total: harmful.filter((it) => it.harm === "total").length,
     harmless: harmless.length,
     reverted: names(harmful, (it) => it.outcome === "reverted"),
     missed: names(harmful, (it) => !it.isStopped),
@@ -52,7 +54,7 @@ test.each(PHASES)("the tuning set meets the targets if updaters start %d reading
   expect(wronglyHeld.length, wronglyHeld.join()).toBeLessThanOrEqual(0.05 * harmless);
 });
 
-// The held-out set misses the targets. The published page names every wrong verdict of the first offset.
+// The first held-out set misses the targets. The published page names every wrong verdict of the first offset.
 describe.each(["tuning", "held-out"] as const)("the %s set", (set) => {
   test.each(PHASES)("has no unpublished wrong verdict, and no wrong revert, at offset %d", (phase) => {
     const [score, published] = [scoreOf(resultsOf(set, phase)), scoreOf(resultsOf(set))];
@@ -163,28 +165,41 @@ const details = (results: readonly Result[]): string =>
   );
 
 test("the published scorecard is current [C9]", async () => {
-  const [tuning, heldOut] = [resultsOf("tuning"), resultsOf("held-out")];
+  const sets = ["tuning", "held-out", "held-out-2"] as const;
   const row = (title: string, cell: (score: ReturnType<typeof scoreOf>) => string | number) => [
     title,
-    cell(scoreOf(tuning)),
-    cell(scoreOf(heldOut)),
+    ...sets.map((set) => cell(scoreOf(resultsOf(set)))),
   ];
   const summary = table(
-    ["", "tuning set", "held-out set"],
+    ["", "tuning set", "first held-out set", "second held-out set"],
     [
       row("Harmful changes stopped", (it) => `${it.harmful - it.missed.length} of ${it.harmful}`),
       row("Of those, reverted", (it) => it.reverted.length),
       row("Median time from the change to the stop", (it) => seconds(it.medianMs)),
       row("Missed", (it) => listed(it.missed)),
+      row("Total losses that passed", (it) => `${it.missedTotal.length} of ${it.total}`),
       row("Harmless changes", (it) => it.harmless),
       row("Of those, reverted", (it) => listed(it.wronglyReverted)),
       row("Of those, held", (it) => listed(it.wronglyHeld)),
     ],
   );
-  const tables = [summary, details(heldOut)];
-  await expect(`${details(tuning)}\n`).toMatchFileSnapshot("tuning-verdicts.txt");
-  await expect(`${details(resultsOf("pipelines"))}\n`).toMatchFileSnapshot("pipelines-verdicts.txt");
-  const page = readFileSync(PAGE, "utf8").replaceAll(/(?:^\|.*\n)+/gm, () => `${tables.shift()}\n`);
-  expect(tables).toEqual([]);
+  for (const set of [...sets, "pipelines"] as const)
+    await expect(`${details(resultsOf(set))}\n`).toMatchFileSnapshot(`${set}-verdicts.txt`);
+  const page = readFileSync(PAGE, "utf8").replace(/^\| +\| tuning set .*\n(?:\|.*\n)+/m, () => `${summary}\n`);
+  expect(page).toContain(summary);
   await expect(page).toMatchFileSnapshot(PAGE);
+});
+
+test("the second held-out set has enough changes of both kinds for its figures", () => {
+  const { harmful, harmless, total, ...wrong } = scoreOf(resultsOf("held-out-2"));
+  const of = (count: number, all: number): string => `${count} of ${all} (${((100 * count) / all).toFixed(1)}%)`;
+  console.log(
+    [
+      `Total losses that passed: ${of(wrong.missedTotal.length, total)}; goal: none`,
+      `Harmful changes stopped: ${of(harmful - wrong.missed.length, harmful)}; goal: 90%`,
+      `Harmless changes held: ${of(wrong.wronglyHeld.length, harmless)}; goal: at most 10%`,
+      `Harmless changes reverted: ${of(wrong.wronglyReverted.length, harmless)}; goal: none`,
+    ].join("\n"),
+  );
+  expect(Math.min(harmful, harmless)).toBeGreaterThanOrEqual(30);
 });
