@@ -96,18 +96,19 @@ test("a catch-up holds a host whose new attribute moves its queue", async () => 
   expect([world.catchUp?.holds.data_flow?.flow, world.receipts.length]).toEqual(["queue_in_use", length]);
 });
 
-test("an adopted host waits only if its first configuration abandons its queue", async () => {
+test.each(["queue", "group"])("an adopted host waits only if its first configuration abandons its %s", async (what) => {
   await start();
+  if (what === "group") await world.commit({ policy: GATED });
   await accept("pause", { on: world.catchUp });
   const hosts = [];
-  for (const queue of ["a", "own"]) {
+  for (const value of ["a", "own"]) {
     const host = await world.join({ isAdopted: true });
-    const effective = Buffer.from(JSON.stringify(sectionsOf({ queue })));
+    const effective = Buffer.from(JSON.stringify(sectionsOf({ [what]: value })));
     await database.pool.query("update agents set effective_config = $2 where uid = $1", [host.uid, effective]);
     hosts.push(host);
   }
   await accept("resume", { on: world.catchUp });
-  await world.wait(2);
+  for (const minutes of [2, 2, 2]) await world.wait(minutes);
   expect(hosts.map((it) => runs(it, { batch: 100 }))).toEqual([true, false]);
   await accept("resume", { on: world.catchUp });
   expect(count({ batch: 100 })).toBe(4);

@@ -5,7 +5,7 @@
 import { setImmediate } from "node:timers/promises";
 import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import { abandonedByAdoption, shapeOfChange } from "../../domain/data-flow/gate/restart-effects.ts";
-import { queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
+import { offsetsOf, queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
 import { streamsOf } from "../../domain/data-flow/gate/touched-streams.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
@@ -97,11 +97,11 @@ export async function checkRestarts(
     changes.push(changeOf(it));
     await setImmediate();
   }
-  const checked = rows.map(({ running, offered }, at) => ({
-    running,
-    offered,
-    queues: queuesOf([{ config: running, abandoned: changes[at]?.abandoned ?? [] }]),
-  }));
+  const checked = rows.map(({ running, offered, before }, at) => {
+    const abandoned = changes[at]?.abandoned ?? [];
+    const offsets = before === null && row.policy.dataFlow !== undefined ? offsetsOf(running, abandoned) : [];
+    return { running, offered, queues: [...queuesOf([{ config: running, abandoned }]), ...offsets] };
+  });
   const streams = streamsOf(hasStreams(row) ? [...new Set(changes)] : []);
   await db.query(
     `with checked as (insert into checked_restarts select $1, $2, decode(running, 'hex'), decode(offered, 'hex'), queues

@@ -21,14 +21,15 @@ export function shapeOfChange(before: string, after: string): string {
 }
 
 /**
- * The exporters' state that `after` abandons on a host with its own configuration. An effective configuration expands
- * references, and adds or omits defaults. So an exporter that keeps its ID and a storage needs a certain difference.
+ * The state that `after` abandons on a host with its own configuration. An effective configuration expands
+ * references, and adds or omits defaults. So a component that keeps its ID and a storage needs a certain difference.
  */
 export function abandonedByAdoption(effective: unknown, after: unknown): Abandoned[] {
-  const next = keepersOf(after).filter(({ section }) => section === "exporters");
+  const next = keepersOf(after);
   const moved = abandonedState(keepersOf(compareConfig(after, effective).projection), next);
-  return abandonedState(keepersOf(effective), next).filter(({ id, signal, what }) => {
-    const isSame = (it: { id: string; signal: string }): boolean => it.id === id && it.signal === signal;
+  return abandonedState(keepersOf(effective), next).filter(({ section, id, signal, what }) => {
+    const isSame = (it: Record<"section" | "id" | "signal", string>): boolean =>
+      it.section === section && it.id === id && it.signal === signal;
     return moved.some(isSame) || !next.some((it) => isSame(it) && it.states.some((one) => one.what === what));
   });
 }

@@ -2,17 +2,23 @@
  * A collector that stops flushes its last data into a queue on disk, and does not send it. So a change may abandon only
  * a queue that has no input and is empty, with or without the gate, unless a user gives the data up.
  */
-import { HOW_TO_DRAIN, type Abandoned } from "../../collector/stored-state.ts";
+import { describeAbandoned, HOW_TO_DRAIN, type Abandoned } from "../../collector/stored-state.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import { listText } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { queueState } from "../queue.ts";
 import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
 import { decodeReport } from "../wire.ts";
-import { largest, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
+import { allowanceFor, largest, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 
 /** A queue on disk that a change abandons. `isLog`: it is a write-ahead log, which no report shows as empty. */
-export type Stranded = { signal: Signal; id: string; isLog?: true };
+export type Stranded = {
+  signal: Signal;
+  id: string;
+  isLog?: true;
+  /** Set for an adopted host's receiver, which has no queue: what it abandons. */
+  offsets?: string;
+};
 
 export function strandedBy(
   changes: readonly { abandoned?: readonly Abandoned[] }[],
@@ -44,6 +50,13 @@ export const queuesOf = (changes: readonly { config: string; abandoned: readonly
     }),
   );
 
+/** An adopted host has no streams by which the gate could hold its receivers' state, so that waits like a queue in use. */
+export const offsetsOf = (config: string, abandoned: readonly Abandoned[]): StrandedQueue[] =>
+  abandoned.flatMap((it) => {
+    const signal = SIGNALS.find((one) => one === it.signal && it.section === "receivers");
+    return signal === undefined ? [] : { signal, id: it.id, offsets: describeAbandoned(it), uses: { [config]: "fed" } };
+  });
+
 /** A configuration that was not read is taken to be like most that abandon the queue. */
 function useOf({ uses = {} }: StrandedQueue, config: string | null): Use {
   const { fed = [], draining = [] } = Object.groupBy(Object.values(uses), (it) => it);
@@ -63,8 +76,10 @@ export type Stranding = {
 
 const isSame = (a: Pick<Abandoned, "signal" | "id">, b: Stranded): boolean => a.signal === b.signal && a.id === b.id;
 
-const givesUp = ({ gate, resumed }: Stranding["rollouts"][number], { signal, id }: Stranded): boolean =>
-  mayStrand({ ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] }, signal, id);
+function givesUp({ gate, resumed }: Stranding["rollouts"][number], { signal, id, offsets }: Stranded): boolean {
+  const granted = { ...gate, allowances: [...(gate?.allowances ?? []), ...resumed] };
+  return offsets ? allowanceFor(granted, "offsets", signal, [id]) > 0 : mayStrand(granted, signal, id);
+}
 
 const unconfirmedOf = ({ rollouts, config, checked }: Stranding): StrandedQueue[] =>
   checked?.queues.filter((it) => !rollouts.some((one) => givesUp(one, it))) ??
@@ -84,7 +99,13 @@ export function undrainedOf(host: Stranding | null): Undrained[] {
     const isFed = mayHaveIt && useOf(queue, config) === "fed";
     const mayHaveData = exporters?.some((it) => isSame(it, queue) && queueState(it) !== "idle") ?? true;
     return isFed || mayHaveData
-      ? { signal: queue.signal, id: queue.id, isFed, ...(queue.isLog && { isLog: true }) }
+      ? {
+          signal: queue.signal,
+          id: queue.id,
+          isFed,
+          ...(queue.isLog && { isLog: true }),
+          ...(queue.offsets && { offsets: queue.offsets }),
+        }
       : [];
   });
 }
@@ -105,10 +126,18 @@ const holding = (hosts: readonly OpenHost[]): Undrained[] =>
 
 /** What `resume` grants. */
 export const strandAllowances = (hosts: readonly OpenHost[]): Allowance[] =>
-  largest(holding(hosts).map(({ signal, id }) => ({ of: "queue", signal, component: id, drop: 1 })));
+  largest(
+    holding(hosts).map(({ signal, id, offsets }) => ({
+      of: offsets ? "offsets" : "queue",
+      signal,
+      component: id,
+      drop: 1,
+    })),
+  );
 
 function describeQueues(queues: readonly Undrained[], host: string): string {
   const ids = listText([...new Set(queues.map((it) => printableName(it.id)))].toSorted());
+  if (queues[0]?.offsets) return `the change abandons ${queues[0].offsets}; resume confirms that`;
   if (queues.some((it) => it.isLog))
     return `the change abandons the write-ahead log of ${ids}; to lose nothing, keep its wal.directory; resume gives up the data that is in the log at the restart`;
   return queues.some((it) => it.isFed)
@@ -122,9 +151,9 @@ export function decideOnQueues(hosts: readonly OpenHost[], gate: GateVerdict, no
   if (queues.length === 0 || (gate.is === "hold" && gate.flow !== "removal")) return gate;
   const [name = ""] = hosts.map((it) => it.name).toSorted();
   const isFed = queues.some((it) => it.isFed);
-  const own = Array.from(Map.groupBy(queues, (it) => it.isLog).values(), (same) => describeQueues(same, name)).join(
-    "; ",
-  );
+  const own = Array.from(Map.groupBy(queues, (it) => it.offsets ?? it.isLog).values(), (same) =>
+    describeQueues(same, name),
+  ).join("; ");
   const reason = gate.is === "hold" ? `${gate.reason}; ${own}` : own;
   // Reports do not wake a rollout.
   return {
