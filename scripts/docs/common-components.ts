@@ -64,6 +64,7 @@ export const BLIND_ONLY: Partial<Record<Blindness, string>> = {
   overUdp: "with `network: udp`",
   innerQueue: "unless `protocol.otlp.sending_queue` is off",
   writeAheadLog: "with `wal`",
+  topicFromData: "with `topic_from_attribute`",
 };
 
 const SEES: Record<ComponentSection, (type: string) => string> = {

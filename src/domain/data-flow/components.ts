@@ -147,6 +147,10 @@ export const BLINDNESS: Record<Blindness, [why: string, when?: (settings: unknow
   dropsDeltas: ["drops delta metrics and counts them as sent", (_, hasDeltas) => hasDeltas],
   isScraped: ["counts data as sent even if nothing scrapes it"],
   sendsLater: ["counts data as sent before it sends it"],
+  topicFromData: [
+    "may write to a topic without readers if it has topic_from_attribute",
+    (settings) => Boolean(valueAt(settings, ["topic_from_attribute"])),
+  ],
   overUdp: ["sends over UDP, which confirms nothing", (it) => settingAt(it, "network") === "udp"],
   innerQueue: [
     "counts data as sent when it enters an internal queue",

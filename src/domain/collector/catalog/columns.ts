@@ -115,7 +115,14 @@ export type Exporter = Common & {
   /** It logs the items that a backend rejects in a partial success. */
   logsRejections?: true;
 };
-export type Blindness = "dropsDeltas" | "isScraped" | "sendsLater" | "overUdp" | "innerQueue" | "writeAheadLog";
+export type Blindness =
+  | "dropsDeltas"
+  | "isScraped"
+  | "sendsLater"
+  | "overUdp"
+  | "innerQueue"
+  | "writeAheadLog"
+  | "topicFromData";
 
 export type Extension = Common & {
   servesHealth?: true;

@@ -24,7 +24,7 @@ export const exporters: Rows<Exporter> = {
   instana: { removed: ["0.111.0", OTLP] },
   jaeger: { removed: ["0.86.0", OTLP] },
   jaeger_thrift: { removed: ["0.86.0", OTLP] },
-  kafka: { sendsTo: "url", topicsOn: ["brokers", "localhost:9092"] },
+  kafka: { sendsTo: "url", blind: ["topicFromData"], topicsOn: ["brokers", "localhost:9092"] },
   load_balancing: { feeds: OTLP_GRPC, sendsTo: "grpc", blind: ["innerQueue"], renamed: "0.153.0" },
   logging: { sendsTo: "log", removed: ["0.111.0", "use the debug exporter, with verbosity instead of loglevel"] },
   loki: { sendsTo: "url", removed: ["0.131.0", "use the otlphttp exporter with Loki's OTLP endpoint"] },

@@ -39,6 +39,8 @@ export type FlowChange = {
   sampled?: { id: string; kept: number }[];
   /** The processors that both configurations have with the same settings. */
   sameProcessors?: string[];
+  /** It adds, edits or removes a processor that mentions `service.name`, and so may merge one service into another. */
+  editsNames?: true;
   abandoned?: Abandoned[];
   /** The streams of the exporters that only sent the rest of their queues before the change. */
   draining?: string[];
@@ -71,6 +73,7 @@ export function changeBetween(before: Topology | undefined, after: Topology, kee
     sameProcessors: after.processors.flatMap(({ id, settings }) =>
       processors.some((it) => it.id === id && it.settings === settings) ? id : [],
     ),
+    ...(namingOf(processors) !== namingOf(after.processors) && { editsNames: true }),
     abandoned: abandonedState(before?.keepers ?? [], after.keepers),
     route: after.route,
     merged: mergedSeries(before?.series ?? [], after.series),
@@ -91,6 +94,9 @@ export const drainingIn = (keepers: readonly Keeper[]): string[] =>
   SIGNALS.flatMap((signal) =>
     keepers.flatMap((it) => (it.isDraining && it.signal === signal ? streamKey("out", signal, it.id) : [])),
   );
+
+const namingOf = (all: Topology["processors"]): string =>
+  all.flatMap(({ settings }) => (settings.includes("service.name") ? settings : [])).join();
 
 type Comparable = Pick<Input, "id" | "signal" | "connection" | "steps"> & Partial<Pick<Output, "selection" | "blind">>;
 

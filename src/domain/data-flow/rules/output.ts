@@ -38,7 +38,11 @@ function explainLoss(route: Route, { total, measure }: Observed, scene: Scene): 
   const mayBeTime = scene.age !== "current" && removed === undefined && share < 0.9;
   // An exporter that used to send each item several times, and still sends it once, may have lost only duplicates.
   const mayBeCopies = share > 1 && measure.measured >= measure.offered * (1 - policy.maxDeliveryDrop);
-  const doubt = before?.wasFailing === true ? "failed_before" : mayBeTime || mayBeCopies ? "uncertain" : undefined;
+  // The share of a service whose loss is accepted varies.
+  const mayBeService =
+    measure.measured > 0 && policy.allowances.some((it) => it.of === "service" && it.signal === route.of.signal);
+  const doubt =
+    before?.wasFailing === true ? "failed_before" : mayBeTime || mayBeCopies || mayBeService ? "uncertain" : undefined;
   return { details, caveat: route.isCut ? "ordered" : doubt, mayBeBuffered: (processor ?? removed) === undefined };
 }
 

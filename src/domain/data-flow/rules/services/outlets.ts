@@ -30,7 +30,7 @@ export type Outlet = {
   /** Some services are only summed, and a missing one may be among them. */
   hasRest: boolean;
   isTouched: boolean;
-  /** The change edits what is received, or a path that drops items. */
+  /** The change edits what is received, the names, or a path that drops items. */
   mayThin: boolean;
   /** It can end a service, also by a new version or by what it does to scrapes. */
   mayCut: boolean;
@@ -114,7 +114,7 @@ function editsOf(
   const mayHide = after.selectors?.some((it) => !totals.processors.has(it)) ?? true;
   const lacks = mayHide && exportedBy(totals, [after.id]).sent < 0.95 * acceptedBy(totals, after.inputs);
   const drops = isTouched && (lacks || totals.filtered > 0);
-  const isEdited = isReceiverEdited || isRewired || drops;
+  const isEdited = isReceiverEdited || isRewired || drops || (isTouched && change.editsNames === true);
   return {
     isTouched: isTouched || change.isComplete !== true,
     isFiltered: isTouched && after.isSelective === true,
