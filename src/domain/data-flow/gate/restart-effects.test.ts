@@ -19,9 +19,9 @@ test.each([
   ["the same queue", config("/a"), []],
   ["a reference", config("${env:DIR}"), []],
   ["a renamed storage", config("/a", "otlp", "file_storage/b"), []],
-  ["another directory", config("/b"), ["otlp"]],
+  ["another directory", config("/b"), ["filelog", "otlp"]],
   ["another ID", config("/a", "otlp/b"), ["otlp"]],
-  ["no storage", config("/a", "otlp", null), ["otlp"]],
+  ["no storage", config("/a", "otlp", null), ["filelog", "otlp"]],
 ])("an adoption with %s", (_, after, expected) => {
   expect(abandonedByAdoption(config("/a"), after).map(({ id }) => id)).toEqual(expected);
 });
