@@ -9,6 +9,7 @@ import (
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/healthcheckextension"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/opampextension"
+	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/storage/filestorage"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/probabilisticsamplerprocessor"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/resourceprocessor"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/hostmetricsreceiver"
@@ -83,7 +84,11 @@ func components() (otelcol.Factories, error) {
 			otlpexporter.NewFactory(),
 			otlphttpexporter.NewFactory(),
 		),
-		Extensions: byType[extension.Factory](healthcheckextension.NewFactory(), opampextension.NewFactory()),
+		Extensions: byType[extension.Factory](
+			filestorage.NewFactory(),
+			healthcheckextension.NewFactory(),
+			opampextension.NewFactory(),
+		),
 	}
 	made.ReceiverModules = moduleOfEach(made.Receivers, "go.opentelemetry.io/collector/receiver v0.164.1")
 	made.ProcessorModules = moduleOfEach(made.Processors, "go.opentelemetry.io/collector/processor v0.164.1")
