@@ -1,5 +1,6 @@
 /** Which fleets are behind an endpoint that names no host, such as that of a load balancer or a Kubernetes Service. */
 import { plainHost } from "../collector/addresses.ts";
+import { isVendor } from "../collector/catalog/vendors.ts";
 import { rowOf } from "../collector/id.ts";
 import { isWithin } from "../fleet/fleet-patterns.ts";
 import type { Fleet } from "../gitops/kinds.ts";
@@ -71,7 +72,7 @@ const sendsTo = (from: KnownFleet, to: KnownFleet): boolean =>
 
 /**
  * `presumed`: neither a name nor a port suggests its `fleets`. `open`: a fleet that could be there is not checked.
- * `claimed`: a fleet without the sender's consent says that it is there.
+ * `claimed`: a fleet without the sender's consent says that it is there. `foreign`: such a fleet is checked.
  */
 export type Endpoint = Reach & { fleets: string[]; doubt: keyof typeof WARNINGS | undefined };
 
@@ -102,15 +103,14 @@ function resolve(from: KnownFleet, all: readonly KnownFleet[], exporter: End, ad
     (it) => (trusts(from, it) ? "trusted" : "foreign"),
   );
   if (exporter.topics.length > 0) {
-    const isClaimed =
-      from.sendsTo !== undefined &&
-      foreign.some((it) => endsOf(it.structure, "receiver").some((one) => readsFrom(one, exporter)));
-    return { ...known, fleets: [], doubt: isClaimed ? "claimed" : undefined };
+    const isRead = foreign.some((it) => endsOf(it.structure, "receiver").some((one) => readsFrom(one, exporter)));
+    const doubt = from.sendsTo === undefined ? "foreign" : "claimed";
+    return { ...known, fleets: [], doubt: isRead ? doubt : undefined };
   }
   const declared = trusted.flatMap((it) => (listsAddress(it, address) ? it.name : []));
   const [own = ""] = from.names;
   const direct = LOOPBACK.has(host) ? `${own}:${port}` : address;
-  if (declared.length > 0 || [from, ...trusted].some((it) => hasHost(it, direct)))
+  if (declared.length > 0 || isVendor(host) || [from, ...trusted].some((it) => hasHost(it, direct)))
     return { ...known, fleets: declared };
   // A variable may lead elsewhere on another fleet's hosts.
   const isFellowSender = ({ structure }: KnownFleet): boolean =>
@@ -129,10 +129,11 @@ function resolve(from: KnownFleet, all: readonly KnownFleet[], exporter: End, ad
     claimed: foreign.some((it) =>
       hasHost(it, direct) ? from.sendsTo !== undefined || LOOPBACK.has(host) : listsAddress(it, address),
     ),
+    foreign: foreign.some((it) => hasHost(it, direct)),
     open: chosen.length < candidates.length || (chosen.length === 0 && possible.length > 0),
     presumed: from.sendsTo === undefined && !chosen.every(isLikely),
   };
-  const doubt = (["claimed", "open", "presumed"] as const).find((it) => doubts[it]);
+  const doubt = (["claimed", "foreign", "open", "presumed"] as const).find((it) => doubts[it]);
   return { ...known, isAssumed: true, doubt, fleets: chosen.map(({ name }) => name) };
 }
 
@@ -144,6 +145,8 @@ export const endpointsOf = (from: KnownFleet, all: readonly KnownFleet[]): Endpo
 const WARNINGS = {
   claimed: (id: string) =>
     `another team's fleet may get the data of ${id}, and a loss there holds nothing unless this fleet's sendsTo lists that fleet`,
+  foreign: (id: string) =>
+    `another team's fleet has the host name or reads the topic in ${id}, so a new loss there holds the rollout; set sendsTo to the fleets that may do that, or to []`,
   open: (id: string) =>
     `a fleet that could be behind the endpoint of ${id} is not checked, so a loss there holds nothing; if a fleet is there, list the endpoint in its addresses`,
   presumed: (id: string) =>

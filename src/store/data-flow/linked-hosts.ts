@@ -1,4 +1,5 @@
 /** Finds the hosts that get a checked host's data, and those that share its sources. */
+import { isVendor } from "../../domain/collector/catalog/vendors.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import { chooseNextHosts, LINK_LIMITS, touches } from "../../domain/data-flow/gate/next-hosts.ts";
 import {
@@ -105,8 +106,8 @@ export async function findNextHosts(
         (byName.get(place.host) ?? []).map(({ it }) => it),
         fleets,
       );
-      // A team gains nothing by reporting the name of a trusted host.
-      return trusted.length > 0 ? trusted : foreign;
+      // A team gains nothing by reporting the name of a trusted host, or of a vendor.
+      return trusted.length > 0 || isVendor(place.host) ? trusted : foreign;
     });
   const from = fleets.find(({ name }) => name === own.fleet);
   const endpoints = from === undefined ? [] : endpointsOf({ ...from, structure }, fleets);
