@@ -11,7 +11,7 @@ import {
   trafficWarnings,
   type FlowPreview,
 } from "../../domain/data-flow/gate/preview-flow.ts";
-import { streamsOf } from "../../domain/data-flow/gate/touched-streams.ts";
+import { splitsOf, streamsOf } from "../../domain/data-flow/gate/touched-streams.ts";
 import type { HostPast } from "../../domain/data-flow/gate/choose-baseline.ts";
 import type { Outlook } from "../../domain/data-flow/predict/predict-gate.ts";
 import type { FlowSample } from "../../domain/data-flow/summary.ts";
@@ -24,7 +24,7 @@ import { readActive, readServiceReports } from "../../store/data-flow/flow-strea
 import { readUsedDeclarations } from "../../store/data-flow/forecasts.ts";
 import type { Configs } from "../../store/plan/baseline-states.ts";
 import { selectedSignals, serviceStreams, withServices } from "../../domain/data-flow/gate/service-streams.ts";
-import { splitTraceWarnings } from "../../domain/lint/data-traps.ts";
+import { splitWarnings } from "../../domain/collector/split-traces.ts";
 
 /** Larger fleets are sampled evenly. */
 const MAX_HOSTS = 100;
@@ -65,8 +65,8 @@ export async function previewFlow(
   const messages = hosts.flatMap((host, at) => {
     const baseline = baselineOf(history.get(host) ?? [], now.getTime(), pasts.get(host)?.unchangedFromMs ?? -Infinity);
     const change = changes[at] ?? UNKNOWN_CHANGE;
-    const selectors = (side: "before" | "after"): string[] => change.outputs.flatMap((it) => it[side]?.selectors ?? []);
-    const traps = targets.length > 1 ? splitTraceWarnings(selectors("before"), selectors("after")) : [];
+    // With a gate, its hold says this.
+    const traps = policy === undefined ? splitWarnings(splitsOf(change), targets.length) : [];
     return [...new Set([...flowWarnings(baseline, change, policy !== undefined), ...traps])];
   });
   const warnings = [...Map.groupBy(messages, (it) => it)].map(([message, same]) => ({ message, hosts: same.length }));

@@ -53,6 +53,7 @@ export const gatePrediction = z.object({
         growth: text,
         abandonState: flag,
         mergeSeries: flag,
+        splitTraces: flag,
       }),
     )
     .describe(

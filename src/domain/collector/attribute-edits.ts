@@ -25,6 +25,8 @@ export type Edit = Keys & {
   isUpdate?: boolean;
   /** Its value comes from the request, so no other attribute has it. */
   isOfRequest?: boolean;
+  /** It labels a scrape target. A scraped label of that name is kept. */
+  isOfTarget?: boolean;
 };
 
 /** The collector refuses an invalid pattern. */
@@ -177,7 +179,7 @@ function ofRelabeling(rule: unknown): Edit | [] {
 export const editsOfJob = (job: unknown): Edit[] => [
   ...listAt(job, "relabel_configs")
     .flatMap(ofRelabeling)
-    .filter(({ does }) => does === "fixes"),
+    .flatMap((it) => (it.does === "fixes" ? { ...it, isOfTarget: true } : [])),
   ...listAt(job, "metric_relabel_configs").flatMap(ofRelabeling),
 ];
 

@@ -71,6 +71,8 @@ test.each([
   [resource("upsert, from_context: shop", "shop"), ""],
   [resource("upsert, value: '${SHOP}'", "shop"), resource("upsert, value: a", "shop")],
   ["", label("code")],
+  ["", label("shop")],
+  ["", ottl(rename("a"))],
   ["", ottl('set(datapoint.attributes["path"], "a") where metric.name == "a"')],
   ["", relabel("{target_label: code, replacement: a}")],
   [BY_SHOP, `${label("shop")}, ${BY_SHOP}`],
@@ -102,10 +104,13 @@ test.each([
   ["", resource("upsert, value: a", "shop")],
   [resource("upsert, value: a", "shop"), resource("upsert, value: b", "shop")],
   [resource("upsert, value: a", "shop"), ""],
-  ["", `${label("shop")}, ${BY_SHOP}`],
+  ["", "attributes: {actions: [{key: shop, action: insert, value: a}]}"],
+  ["", ottl('set(datapoint.attributes["shop"], "a") where datapoint.attributes["shop"] == nil')],
+  ["", "job: {relabel_configs: [{target_label: shop, replacement: a}]}"],
+  ["", label("deployment.environment.name")],
   ["", "resource: {attributes: [{pattern: '^process\\.(command|runtime).*|^os', action: delete}]}"],
   ["", "resource: {attributes: [{key: store, action: insert, from_attribute: shop}, {key: shop, action: delete}]}"],
-  ["", ottl(rename("a"), rename("b", "d"), 'replace_pattern(metric.name, "[.-]", "_")')],
+  ["", ottl('replace_pattern(metric.name, "[.-]", "_")')],
   ["", transforms(...["a", "b"].map((it) => `${it}, operations: [{action: add_label, new_value: ${it}}]`))],
   ["", relabel("{source_labels: [__name__], regex: a(.*), target_label: __name__, replacement: b$$1}")],
   ["", "isolationforest: {}"],
@@ -121,6 +126,16 @@ test.each([
   ["out: {external_labels: {host: a, env: a}}", "out: {external_labels: {node: a}}"],
 ])("from {%s} to {%s} merges none", (before, after) => {
   expect(merges(before, after)).toBe(false);
+});
+
+test("a receiver that makes its own metrics may get a new label and a new name", () => {
+  const routesOf = (text: string) => {
+    const processors = mapAt(parse(`{${text}}`));
+    const metrics = { receivers: ["hostmetrics"], processors: Object.keys(processors), exporters: ["otlp"] };
+    return seriesRoutesOf({ processors, service: { pipelines: { metrics } } });
+  };
+  const edits = [label("shop"), ottl(rename("a")), label("state"), ottl(rename("a", "system.cpu.time"))];
+  expect(edits.map((it) => mergedSeries(routesOf(""), routesOf(it)).length)).toEqual([0, 0, 1, 1]);
 });
 
 test("a constant must keep differing among hosts, and among receivers of one type", () => {

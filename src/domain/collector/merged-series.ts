@@ -5,7 +5,7 @@
 import { listText } from "../plural.ts";
 import { hasKey, HOST_VARIABLE, RESOURCE_LABELS, type Keys } from "./attribute-edits.ts";
 import { rowOf, typeOf } from "./id.ts";
-import { HOSTS, INSTANCES, mayIdentify } from "./series-keys.ts";
+import { describesDeployment, HOSTS, INSTANCES, mayIdentify } from "./series-keys.ts";
 import type { Erased, SeriesRoute, Step } from "./series-routes.ts";
 
 const ORIGINS = new Set([...INSTANCES, ...HOSTS, RESOURCE_LABELS, HOST_VARIABLE]);
@@ -114,16 +114,20 @@ function covers(old: Erased, now: Erased): boolean {
   return !old.isKept === !now.isKept && old.names.every((it) => now.names.includes(it));
 }
 
-/** The renames that give a metric the name of another. */
-function collisionsOf({ steps, metrics }: SeriesRoute): Step[] {
-  const taken = new Map(metrics.map((it) => [it, it]));
-  // A label that is set for one metric can stand for its old name.
-  const isLabeled = (name: string): boolean =>
-    steps.some((it) => it.scope === "point" && it.does === "fixes" && it.when?.includes(name) === true);
+/** A label that is set for one metric can stand for its old name. */
+const isLabeledIn = ({ steps }: SeriesRoute, name: string): boolean =>
+  steps.some((it) => it.scope === "point" && it.does === "fixes" && it.when?.includes(name) === true);
+
+function renamesOf({ steps }: SeriesRoute): Step[] {
   const keepsNames = steps.some((it) => it.from?.includes("__name__") || it.value === "metric.name");
-  return steps.filter(({ does, names, isPattern, value = "" }) => {
-    if (does !== "renames" || keepsNames) return false;
-    const sources = new Set([taken.get(value) ?? [], names.filter((it) => !isLabeled(it))].flat());
+  return steps.filter(({ does }) => does === "renames" && !keepsNames);
+}
+
+/** The renames that give a metric the name of another. */
+function collisionsOf(route: SeriesRoute): Step[] {
+  const taken = new Map(route.metrics.map((it) => [it, it]));
+  return renamesOf(route).filter(({ names, isPattern, value = "" }) => {
+    const sources = new Set([taken.get(value) ?? [], names.filter((it) => !isLabeledIn(route, it))].flat());
     for (const name of names) taken.delete(name);
     for (const name of sources) taken.set(value, name);
     return isPattern === true || sources.size > 1;
@@ -133,20 +137,25 @@ function collisionsOf({ steps, metrics }: SeriesRoute): Step[] {
 function stepCauses(old: readonly SeriesRoute[], now: SeriesRoute): string[] {
   const doubtsOf = (it: SeriesRoute): Step[] => [
     ...collisionsOf(it),
+    ...(it.isOpen ? renamesOf(it).filter(({ names }) => !names.every((name) => isLabeledIn(it, name))) : []),
     ...it.steps.filter(({ does }) => does === "hides"),
   ];
   const keyOf = ({ does, by, names, value }: Step): string => [does === "hides" && typeOf(by), names, value].join();
   const known = new Set(old.flatMap(doubtsOf).map(keyOf));
+  const collisions = collisionsOf(now);
   return doubtsOf(now)
     .filter((it) => !known.has(keyOf(it)))
-    .map(({ does, by }) =>
-      does === "hides" ? `the effect of ${by} on series cannot be checked` : `${by} gives several metrics one name`,
+    .map((it) =>
+      it.does === "hides"
+        ? `the effect of ${it.by} on series cannot be checked`
+        : `${it.by} gives ${collisions.includes(it) ? "several metrics one name" : "a metric a name that its source may already use"}`,
     );
 }
 
-/** A constant adds a label, and so does no harm, unless the label was there with other values. */
+/** A constant adds a label, and so does no harm, unless the label may be there with other values. */
 function newlyErased(old: readonly SeriesRoute[], now: SeriesRoute, marks: readonly string[]): Erased[] {
-  const varies = ({ scope, names: [key = ""] }: Erased): boolean =>
+  const varies = ({ scope, names: [key = ""], isOfTarget }: Erased): boolean =>
+    (scope === "point" && now.isOpen && !isOfTarget && !describesDeployment(key)) ||
     (scope === "point" && now.labels.includes(key)) ||
     ((scope === "point" || mayIdentify(key)) && old.some((it) => it.named.includes(key)));
   const mattered = ({ isOwn, scope, names: [key = ""] }: Erased): boolean =>
@@ -172,7 +181,10 @@ function causesOf(old: readonly SeriesRoute[], now: SeriesRoute, marks: readonly
   return [
     ...Array.from(
       Map.groupBy(erased, (it) => it.by),
-      ([by, own]) => `${by} removes or overwrites ${someOf(own.map(keysText))}`,
+      ([by, own]) =>
+        own.every((it) => now.fixed.includes(it))
+          ? `${by} overwrites any existing ${someOf(own.map(keysText))} (set it only where it is absent to avoid that)`
+          : `${by} removes or overwrites ${someOf(own.map(keysText))}`,
     ),
     ...unset.map((it) => `${it} is no longer set`),
   ];

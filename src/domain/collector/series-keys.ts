@@ -41,7 +41,14 @@ export const isSecretOrInternal = (key: string): boolean => key.startsWith("__")
 export const mayIdentify = (key: string): boolean =>
   IDENTITIES.includes(key) || !(DESCRIPTIVE.test(key) || isSecretOrInternal(key));
 
-/** Judged by the words of each alternative, such as `process.command` in `^process\.command.*`. */
+/** These say where a source runs or who owns it, so they are the same on all of its series. */
+export const describesDeployment = (key: string): boolean =>
+  HOSTS.includes(key) ||
+  /(?:^|[._-])(?:env|environment|deployment|region|zone|datacenter|dc|site|cluster|fleet|team|owner|tier|collector|by|revision)(?:[._-](?:name|id))?$/i.test(
+    key,
+  );
+
+/** Reads the words of each alternative, such as `process.command` in `^process\.command.*`. */
 export const patternMayIdentify = (pattern: string): boolean =>
   pattern
     .replaceAll(/\\|\(\?\w*[:)]|\.[*+]/g, "")

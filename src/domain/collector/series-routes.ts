@@ -23,13 +23,14 @@ import {
 } from "./series-keys.ts";
 
 /** `isOwn`: the configuration has set the attribute itself. */
-export type Erased = Keys & { scope: Scope; when: string; by: string; isOwn?: boolean };
+export type Erased = Keys & { scope: Scope; when: string; by: string; isOwn?: boolean } & Pick<Edit, "isOfTarget">;
 export type Step = Edit & { by: string };
 /** The metrics of one receiver, scrape job or connector at some point of their way. */
 type Series = {
   source: string;
   isOneInstance: boolean;
-  /** What the catalog knows of the source. */
+  /** What the catalog knows of the source. `isOpen`: it passes on any metrics and labels that others have made. */
+  isOpen: boolean;
   labels: readonly string[];
   metrics: readonly string[];
   erased: Erased[];
@@ -71,7 +72,7 @@ function hostNameAfter({ hostName, copied }: Series, edit: Edit, by: string): Se
 }
 
 function edited(earlier: Series, step: Step): Series {
-  const { does, scope, names, from = [], when = "", by } = step;
+  const { does, scope, names, from = [], when = "", by, isOfTarget = false } = step;
   const series = { ...earlier, hostName: hostNameAfter(earlier, step, by), steps: [...earlier.steps, step] };
   if (does === "renames" || does === "hides") return series;
   const without = (isOver: (it: Erased) => boolean): Series => {
@@ -94,7 +95,7 @@ function edited(earlier: Series, step: Step): Series {
   if (does !== "fixes" || erased.length > 0) return { ...series, erased: [...series.erased, ...erased] };
   const isHarmless =
     names.some((it) => series.copied.includes(it)) || (scope === "resource" && (series.isOneInstance || when !== ""));
-  const fixed = isHarmless ? series.fixed : [...series.fixed, { names, scope, when, by }];
+  const fixed = isHarmless ? series.fixed : [...series.fixed, { names, scope, when, by, isOfTarget }];
   return { ...series, fixed, added: [...series.added, ...names] };
 }
 
@@ -117,13 +118,20 @@ function through(config: unknown, section: ComponentSection, id: string, all: Se
 
 function seriesOf(config: unknown, id: string): Series[] {
   const section = isConnector(config, id) ? "connectors" : "receivers";
-  const [{ isHostBound, sample }, { labels = USUAL_LABELS, metrics = [] }] = [
+  const [{ isHostBound, sample, readsAnyMetric }, { labels = USUAL_LABELS, metrics = [] }] = [
     rowOf("receivers", id),
     rowOf(section, id),
   ];
   const isOneInstance = isHostBound && (sample === "hostScrapers" || sample === "application");
   const empty = { erased: [], fixed: [], added: [], copied: [], named: [], steps: [] };
-  const own: Series = { source: id, isOneInstance, labels, metrics, ...empty };
+  const own: Series = {
+    source: id,
+    isOneInstance,
+    isOpen: section === "receivers" && (!isHostBound || readsAnyMetric === true),
+    labels,
+    metrics,
+    ...empty,
+  };
   const jobs = listAt(config, "receivers", id, "config", "scrape_configs").map((job) => {
     const targets = listAt(job, "static_configs").flatMap((it) => listAt(it, "targets"));
     const start = { ...own, source: `${id}/${textsAt(job, "job_name").join()}`, isOneInstance: targets.length === 1 };

@@ -1,6 +1,7 @@
 /** The inputs and outputs of a collector's configuration, and the paths between them. */
 import { isConnector, pipelinesOf, usedIds, type Pipeline } from "../collector/config.ts";
 import { rowOf, typeOf } from "../collector/id.ts";
+import { routesByTrace } from "../collector/split-traces.ts";
 import { seriesRoutesOf, type SeriesRoute } from "../collector/series-routes.ts";
 import { bufferMs } from "../collector/steps.ts";
 import { keepersOf, onlyDrains, type Keeper } from "../collector/stored-state.ts";
@@ -76,7 +77,8 @@ export type Path = {
   paths?: number;
 };
 type Traced = Path & Pick<Component, "steps">;
-export type Output = Component & Path & { blind: string | null; flushMs: number; isPersistent?: true };
+export type Output = Component &
+  Path & { blind: string | null; flushMs: number; isPersistent?: true; routesByTrace?: true };
 /** `kept`: the share of its items that a sampler is set to keep. `settings` can contain secrets. */
 export type Processor = { id: string; settings: string; kept: number | undefined };
 export type Topology = {
@@ -133,7 +135,15 @@ export function topologyOf(config: unknown): Topology {
       const path = join(feeding.map(pathOf), flushMs);
       const steps = [JSON.stringify([settings ?? {}, path.paths]), ...path.steps];
       const blind = whyBlind(it.id, settings, path.hasDeltas);
-      return { ...it, ...path, steps, flushMs, blind, ...(hasPersistentQueue(settings) && { isPersistent: true }) };
+      return {
+        ...it,
+        ...path,
+        steps,
+        flushMs,
+        blind,
+        ...(hasPersistentQueue(settings) && { isPersistent: true }),
+        ...(it.signal === "traces" && routesByTrace(it.id, settings) && { routesByTrace: true }),
+      };
     }),
     processors: [...new Set(pipelines.flatMap((it) => it.processors))].map((id) => {
       const settings = valueAt(config, ["processors", id]);

@@ -65,13 +65,3 @@ export function findTraps(config: Plain): Trap[] {
     }),
   );
 }
-
-/** For a fleet with several hosts, given the IDs of its processors. No count shows this loss. */
-export function splitTraceWarnings(before: readonly string[], after: readonly string[]): string[] {
-  const [was, is] = [before, after].map((ids) => ids.find((id) => rowOf("processors", id).needsWholeTraces));
-  return was !== undefined || is === undefined
-    ? []
-    : [
-        `${is} drops parts of the traces that it should keep, unless all spans of a trace reach one host; route them with the load_balancing exporter`,
-      ];
-}

@@ -111,6 +111,7 @@ function compareDeclaration({
   growth,
   abandonState,
   mergeSeries,
+  splitTraces,
   forecast,
 }: Declaration): GateChange[] {
   const [gate, component] = ["dataFlow.expected", exporter ?? receiver ?? `service ${service ?? ""}`];
@@ -120,6 +121,7 @@ function compareDeclaration({
       growth && `growth of ${growth}`,
       abandonState && "abandoning stored state",
       mergeSeries && "merging series",
+      splitTraces && "sampling parts of traces",
     ]
       .filter(Boolean)
       .join(" and ");

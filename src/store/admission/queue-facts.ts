@@ -5,6 +5,7 @@ import type { GateVerdict } from "../../domain/rollout/verdict.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
 import { NEW_HOST_INTENTS, type Slots } from "../../domain/rollout/offer-queues.ts";
 import type { Direction, Ending } from "../../domain/rollout/phases.ts";
+import { hasUnseenEffect } from "../../domain/data-flow/gate/touched-streams.ts";
 import { pendingRemovals } from "../../domain/data-flow/gate/carriers.ts";
 import type { Db } from "../database.ts";
 import { readCatchUpFlowGate } from "../data-flow/catch-up-flow.ts";
@@ -51,7 +52,7 @@ async function readEvidence(db: Db, row: RolloutRow, now: Date): Promise<GateVer
 
 async function readTrafficFacts(db: Db, row: RolloutRow): Promise<Pick<QueueFacts, keyof typeof NO_TRAFFIC>> {
   const streams = await readStreams(db, row);
-  const open = streams.filter((it) => !it.isTested || (it.removal ?? it.abandons ?? it.merges) !== undefined);
+  const open = streams.filter((it) => !it.isTested || it.removal !== undefined || hasUnseenEffect(it));
   if (row.policy.dataFlow === undefined || open.length === 0) return NO_TRAFFIC;
   return {
     awaitsConfirmation: pendingRemovals(open, row.policy.dataFlow).length > 0,

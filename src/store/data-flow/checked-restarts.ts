@@ -148,7 +148,7 @@ export async function checkRestarts(
       row.fleet,
       row.n,
       jsonb(checked),
-      jsonb(streams.filter((it) => (it.side === "in" ? it.abandons : it.merges) !== undefined)),
+      jsonb(streams.filter((it) => (it.side === "in" ? it.abandons : (it.merges ?? it.splits)) !== undefined)),
     ],
   );
 }

@@ -1,13 +1,17 @@
 /** The warnings about processors that a rollout adds or edits, and that are known to drop more than their authors mean. */
+import { splitTraces, splitWarnings, type TraceOutput } from "../../domain/collector/split-traces.ts";
+import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
 import type { Plain } from "../../domain/gitops/parse/plain-json.ts";
-import { findTraps, splitTraceWarnings } from "../../domain/lint/data-traps.ts";
+import { findTraps } from "../../domain/lint/data-traps.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "../rollout/rollout-name.ts";
-import { pipelinesOf } from "../../domain/collector/config.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
 
 /** A trap hardly depends on the host, so this reads one host with trouble, and one other. */
-export async function readNewTraps(db: Db, { fleet, n, total }: RolloutName & { total: number }): Promise<string[]> {
+export async function readNewTraps(
+  db: Db,
+  { fleet, n, total, policy }: Pick<RolloutRow, "fleet" | "n" | "policy"> & { total: number },
+): Promise<string[]> {
   const { rows } = await db.query<Record<"before" | "after", Buffer | null>>(
     `select distinct (select body from configs where hash = coalesce(t.back_config_hash, t.from_config_hash)) as before,
         (select body from configs where hash = t.to_config_hash) as after
@@ -22,9 +26,11 @@ export async function readNewTraps(db: Db, { fleet, n, total }: RolloutName & { 
     );
     const old = new Set(findTraps(before).map((it) => JSON.stringify(it)));
     const traps = findTraps(after).flatMap((it) => (old.has(JSON.stringify(it)) ? [] : it.message));
-    return [...traps, ...(total > 1 ? splitTraceWarnings(processorsOf(before), processorsOf(after)) : [])];
+    // With a gate, its hold says this.
+    const splits = policy.dataFlow === undefined ? splitTraces(tracesOf(before), tracesOf(after)) : [];
+    return [...traps, ...splitWarnings(splits, total)];
   });
   return [...new Set(added)];
 }
 
-const processorsOf = (config: Plain): string[] => pipelinesOf(config).flatMap((it) => it.processors);
+const tracesOf = (config: Plain): TraceOutput[] => topologyOf(config).outputs.filter((it) => it.signal === "traces");

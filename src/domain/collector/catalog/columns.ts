@@ -59,6 +59,8 @@ export type Source = {
 export type Receiver = Common & {
   /** It reads its own host or polls configured targets, so its traffic cannot move to another host. */
   isHostBound: boolean;
+  /** It is bound to its host, but the metrics and labels are those of its sources. */
+  readsAnyMetric?: true;
   /** The default interval. Scrapes that are less than a minute apart look like steady traffic, and count as 0. */
   scrapeMinutes: number;
   /** The data that a forecast assumes if it has no sample. */
@@ -113,6 +115,8 @@ export type Exporter = Common & {
   sendsTo: "anywhere" | "grpc" | "url" | "dsn" | "log" | "nothing";
   /** The receiver types that take its data, and at which protocol. By default, its own type does. */
   feeds?: [protocol: string, ...types: string[]];
+  /** The setting by which it spreads data over several backends. For traces, the default is the trace ID. */
+  routingKey?: string;
   /** The cases in which its counters do not prove a delivery. */
   blind: readonly Blindness[];
   /** `retry_on_failure` and `sending_queue` are on by default, and it has no other such mechanism. */

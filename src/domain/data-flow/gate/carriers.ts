@@ -1,5 +1,6 @@
 /** Which hosts test a change, and which one keeps the old state until that has happened. */
 import { describeMerged } from "../../collector/merged-series.ts";
+import { describeSplit, maySplit } from "../../collector/split-traces.ts";
 import { describeAbandoned } from "../../collector/stored-state.ts";
 import { FLOW_TIMING } from "../summary.ts";
 import { printableName } from "../../explain/describe-headline.ts";
@@ -105,9 +106,14 @@ const pendingMerge = ({ signal, id, merges, hosts }: StreamState, policy: FlowPo
     ? []
     : [{ of: "series", signal, component: id, drop: 1 }];
 
-/** The removals of streams with traffic, of stored state and of what tells series apart, that wait for a confirmation. */
+const pendingSplit = ({ signal, id, splits, hosts }: StreamState, policy: FlowPolicy): Allowance[] =>
+  splits === undefined || !maySplit(splits, hosts) || allowanceFor(policy, "split", signal, [id]) > 0
+    ? []
+    : [{ of: "split", signal, component: id, drop: 1 }];
+
+/** The removals of streams with traffic, and the effects that no canary shows, that wait for a confirmation. */
 export const pendingRemovals = (streams: readonly StreamState[], policy: FlowPolicy): Allowance[] =>
-  streams.flatMap((it) => [...pendingRemoval(it, policy), ...pendingState(it, policy), ...pendingMerge(it, policy)]);
+  streams.flatMap((it) => [pendingRemoval, pendingState, pendingMerge, pendingSplit].flatMap((of) => of(it, policy)));
 
 /** No host is changed before a user has confirmed what the change removes. */
 export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPolicy): GateVerdict {
@@ -117,6 +123,7 @@ export function decideOnRemovals(streams: readonly StreamState[], policy: FlowPo
     ...(removed.length === 0 ? [] : [describeRemovals(removed)]),
     ...abandoning.flatMap(({ abandons }) => (abandons === undefined ? [] : `abandons ${describeAbandoned(abandons)}`)),
     ...streams.flatMap((it) => (it.merges && pendingMerge(it, policy).length > 0 ? describeMerged(it.merges) : [])),
+    ...streams.flatMap((it) => (it.splits && pendingSplit(it, policy).length > 0 ? describeSplit(it.splits) : [])),
   ]);
   if (effects.size === 0) return { is: "pass" };
   const hosts = Math.max(0, ...removed.map((it) => it.hosts));

@@ -36,7 +36,7 @@ export type Allowance = {
    * receiver may abandon its stored state. `complaints`: the component's warnings and errors are accepted.
    * `next_fleet`: so is trouble in the fleet that gets the exporter's data. `service`: the service `component` may lose
    * that much. With 1, it may also lose its name. `series`: an exporter's series may merge.
-   * `endpoint`: an exporter may send where the next fleet does not receive.
+   * `split`: its traces may be sampled in parts. `endpoint`: an exporter may send where the next fleet does not receive.
    */
   of:
     | "delivery"
@@ -49,6 +49,7 @@ export type Allowance = {
     | "queue"
     | "offsets"
     | "series"
+    | "split"
     | "endpoint"
     | "complaints"
     | "service"
@@ -157,6 +158,7 @@ export function declaredAllowances(policy: FlowPolicy, fleet: string, used: read
       ...(it.mergeSeries === true && signal === "metrics"
         ? [{ of: "series" as const, signal, component, drop: 1 }]
         : []),
+      ...(it.splitTraces === true && signal === "traces" ? [{ of: "split" as const, signal, component, drop: 1 }] : []),
       ...(abandonState === true ? [{ of: state, signal, component, drop: 1 }] : []),
     ]);
   });
@@ -232,6 +234,7 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "next_fleet") return `that the next fleet may lose the ${signal ?? ""} of ${component ?? ""}`;
   if (of === "endpoint") return `that ${component ?? ""} sends ${signal ?? ""} where the next fleet does not receive`;
   if (of === "series") return `that metric series may merge at ${component ?? ""}`;
+  if (of === "split") return `that the traces of ${component ?? ""} may be sampled in parts`;
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
   if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;

@@ -1,5 +1,6 @@
 /** The streams that a change touches. Each needs evidence from a changed host that carries it. Stored as JSON. */
 import type { Merged } from "../../collector/merged-series.ts";
+import { splitTraces, type Split } from "../../collector/split-traces.ts";
 import type { Abandoned } from "../../collector/stored-state.ts";
 import { activeStreams, streamKey, sendersKey } from "../streams.ts";
 import { SIGNALS, type FlowSample, type Signal } from "../summary.ts";
@@ -40,7 +41,11 @@ export type TouchedStream = {
   cut?: { port: number; why: string };
   abandons?: Abandoned;
   merges?: Merged;
+  splits?: Split;
 };
+
+/** No canary shows these effects, so they are confirmed before any restart. */
+export const hasUnseenEffect = (it: TouchedStream): boolean => (it.abandons ?? it.merges ?? it.splits) !== undefined;
 
 /**
  * The allowance for a removed connector. Any value above 0 permits the removal, and this one is too small to hide a
@@ -57,9 +62,9 @@ const MAX_STREAMS = 400;
 export function streamsOf(changes: readonly FlowChange[]): TouchedStream[] {
   const all = changes.flatMap(touchedStreams).toSorted((a, b) => (a.removal?.drop ?? 0) - (b.removal?.drop ?? 0));
   const streams = new Map(all.map((it) => [it.key, it]));
-  for (const it of [...changes.flatMap(abandoningStreams), ...changes.flatMap(mergingStreams)])
+  for (const it of [abandoningStreams, mergingStreams, splittingStreams].flatMap((of) => changes.flatMap(of)))
     streams.set(it.key, { ...it, ...streams.get(it.key) });
-  return [...streams.values()].filter((it, at) => at < MAX_STREAMS || (it.abandons ?? it.merges) !== undefined);
+  return [...streams.values()].filter((it, at) => at < MAX_STREAMS || hasUnseenEffect(it));
 }
 
 const abandoningStreams = (change: FlowChange): TouchedStream[] =>
@@ -75,6 +80,17 @@ const mergingStreams = (change: FlowChange): TouchedStream[] =>
   (change.merged ?? []).flatMap((merges) => {
     const pair = pairOf(change.outputs, "metrics", merges.exporter);
     return pair === undefined ? [] : { ...ofOutput(pair, change), merges };
+  });
+
+export function splitsOf({ outputs }: FlowChange): Split[] {
+  const on = (side: "before" | "after") => outputs.flatMap((it) => (it.signal === "traces" && it[side]) || []);
+  return splitTraces(on("before"), on("after"));
+}
+
+const splittingStreams = (change: FlowChange): TouchedStream[] =>
+  splitsOf(change).flatMap((splits) => {
+    const pair = pairOf(change.outputs, "traces", splits.exporter);
+    return pair === undefined ? [] : { ...ofOutput(pair, change), splits };
   });
 
 /** A new version touches everything. So does a change outside the pipelines, because it restarts them all. */

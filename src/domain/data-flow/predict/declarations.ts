@@ -17,6 +17,7 @@ export const declarationsFor = (fleet: string, allowances: readonly Allowance[])
       queue: { exporter: id, signal, abandonState: true },
       offsets: { receiver: id, signal, abandonState: true },
       series: { exporter: id, signal, mergeSeries: true },
+      split: { exporter: id, signal, splitTraces: true },
     };
     return entries[of] === undefined ? [] : { fleet, ...entries[of] };
   });

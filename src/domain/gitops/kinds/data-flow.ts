@@ -48,6 +48,8 @@ const forecast = z
   });
 
 const componentId = z.string().regex(/^[^\s]{1,128}$/, "must be a component ID such as otlp_http/vendor");
+const EXPORTER_FLAGS = ["mergeSeries", "splitTraces"] as const;
+
 const declaration = z
   .strictObject({
     exporter: componentId.optional().meta({ description: "The exporter's ID.", examples: ["otlp_http/vendor"] }),
@@ -75,6 +77,9 @@ const declaration = z
     mergeSeries: z.boolean().optional().meta({
       description: "Confirms that the exporter's metrics lose an attribute that may tell series apart.",
     }),
+    splitTraces: z.boolean().optional().meta({
+      description: "Confirms a first tail sampler on several hosts, or that the exporter stops routing by trace ID.",
+    }),
     forecast: forecast.optional(),
     fleet: z.string().max(63).optional().meta({ description: "Limits the entry to this fleet of a shared policy." }),
     reason: z.string().max(200).optional().meta({
@@ -86,13 +91,13 @@ const declaration = z
       context.addIssue(refuse("invalid_value", "must have either exporter, receiver or service"));
     if (at.service !== undefined && (at.growth ?? at.abandonState) !== undefined)
       context.addIssue(refuse("invalid_value", "must have only drop for a service"));
-    if (at.mergeSeries === true && at.exporter === undefined)
-      context.addIssue(refuse("invalid_value", "must have exporter for mergeSeries"));
-    const hasAmount =
-      at.drop !== undefined || at.growth !== undefined || at.abandonState === true || at.mergeSeries === true;
+    const flags = EXPORTER_FLAGS.filter((it) => at[it] === true);
+    if (flags.length > 0 && at.exporter === undefined)
+      context.addIssue(refuse("invalid_value", `must have exporter for ${flags.join(" and ")}`));
+    const hasAmount = at.drop !== undefined || at.growth !== undefined || at.abandonState === true || flags.length > 0;
     if (hasAmount === (at.forecast !== undefined))
       context.addIssue(
-        refuse("invalid_value", "must have drop, growth, abandonState or mergeSeries, or else forecast"),
+        refuse("invalid_value", "must have drop, growth, abandonState, mergeSeries or splitTraces, or else forecast"),
       );
     if (at.forecast !== undefined && [at.fleet, at.exporter, at.signal].includes(undefined))
       context.addIssue(refuse("invalid_value", "must have fleet, exporter and signal for its forecast"));
@@ -112,7 +117,7 @@ export function keyOfDeclaration({ forecast: own, ...it }: Declaration): string 
     it.reason,
     ...figures,
     ...state,
-    ...(it.mergeSeries === true ? ["mergeSeries"] : []),
+    ...EXPORTER_FLAGS.filter((flag) => it[flag] === true),
     ...(it.service === undefined ? [] : [it.service]),
   ]);
 }
