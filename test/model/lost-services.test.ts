@@ -214,3 +214,34 @@ test("a service that moves to a gateway beyond the comparison hosts is not lost"
   await pass();
   expect([world.newest?.state, (await shown()).services?.items[0]?.state]).toEqual(["waiting_approval", "moved"]);
 });
+
+test("the rates of two gateways count a sender once, although each restart moves it", async () => {
+  await start({ hosts: 2 });
+  const offered = { ports: [{ port: 4317, local: 0, remote: 3, isLoopback: false }] };
+  for (const host of world.hosts)
+    host.reports = () => {
+      const report = reportOf(host, true, true);
+      const group = must(report.services?.groups[0]);
+      const isChanged = host.config?.batch === CORRECT;
+      const isLatest = world.hosts.every((it) => it.startedMs <= host.startedMs);
+      const senders = count({ batch: CORRECT }) === 0 ? 1 : isLatest ? 0.2 : 1.8;
+      const pay = { name: "pay", count: senders * (isChanged ? 150 : 300), pauseMs: 1_000 };
+      return {
+        ...report,
+        offered,
+        services: { attributes: [], groups: [{ ...group, counts: [...group.counts, pay] }] },
+      };
+    };
+  await change(REPAIRED);
+  await pass(12);
+  const waves: Policy["waves"] = [
+    { name: "canary", upTo: 1, bake: "5m" },
+    { name: "rest", upTo: "100%", bake: "3m" },
+  ];
+  await change(CORRECT, [TOTAL, { service: "pay", drop: "95%" }], { waves });
+  await pass(14);
+  const { items, message } = must((await shown()).services);
+  expect(standing(CORRECT)).toEqual(["succeeded", 2]);
+  expect(items.find(({ name }) => name === "pay")).toMatchObject({ before: 20, after: 10, hosts: 2 });
+  expect(message).toContain("pay");
+});

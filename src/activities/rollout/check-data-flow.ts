@@ -32,6 +32,7 @@ import { readFlowSamples } from "../../store/data-flow/flow-reports.ts";
 import { markMoved, markTested, readStreams } from "../../store/data-flow/flow-streams.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import { measureServices } from "./measure-services.ts";
 import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "./prepare-flow-checks.ts";
 import { watchHosts } from "./start-flow-checks.ts";
 import { serviceKey, type ServiceResult } from "../../domain/data-flow/services/result.ts";
@@ -146,6 +147,7 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
     }
   }
   batch.figures = comparisonHosts.flatMap((it) => comparisonFigures(it, shortestMs));
+  linked.push(...(await measureServices(db, scope.row, batch.results, new Date(nowMs))));
   if (batch.watched.size > 0)
     for (const host of [...comparisonHosts.map((it) => it.host), ...linked])
       batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));

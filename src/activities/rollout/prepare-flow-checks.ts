@@ -3,6 +3,7 @@
  * offer was made under the rollout's lock.
  */
 import { hadTraffic, type Baseline } from "../../domain/data-flow/gate/baseline.ts";
+import { chooseSharers } from "../../domain/data-flow/gate/choose-sharers.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import {
   dueNextHosts,
@@ -17,6 +18,7 @@ import type { Pool } from "../../store/database.ts";
 import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
 import type { DueCheck } from "../../store/data-flow/flow-checks.ts";
 import { readEnds, readFlowSamples } from "../../store/data-flow/flow-reports.ts";
+import { readActive } from "../../store/data-flow/flow-streams.ts";
 import {
   countStarted,
   findNextHosts,
@@ -70,6 +72,7 @@ export async function prepareChecks(
     pool,
     row,
     all.filter(({ change }) => change.inputs.some((it) => it.before?.isShared)),
+    nowMs,
   );
   // A catch-up applies a state that other hosts already send with.
   if (row.kind !== "catch_up") await addNextHosts(pool, row, fresh);
@@ -90,10 +93,25 @@ export async function prepareChecks(
 }
 
 /** Hosts join and leave a group, so they are found again for each run. */
-async function addSharers(pool: Pool, { fleet }: RolloutRow, checks: readonly Prepared[]): Promise<void> {
+async function addSharers(
+  pool: Pool,
+  { fleet }: RolloutRow,
+  checks: readonly Prepared[],
+  nowMs: number,
+): Promise<void> {
   if (checks.length === 0) return;
   const directory = await readDirectory(pool, fleet);
-  for (const it of checks) it.sharers = await findSharers(directory, it.from.host, configBefore(it.from));
+  const active = await readActive(
+    pool,
+    directory.hosts.map(({ host }) => host),
+  );
+  const candidates = chooseSharers(
+    directory.hosts,
+    active,
+    checks.map(({ change }) => change),
+    nowMs,
+  );
+  for (const it of checks) it.sharers = await findSharers(directory, candidates, it.from.host, configBefore(it.from));
 }
 
 const periodOf = ({ from }: Prepared): number =>

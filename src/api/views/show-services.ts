@@ -8,6 +8,7 @@ import { serviceRates } from "../../domain/data-flow/services/rates.ts";
 import { servicesIn } from "../../domain/data-flow/services/result.ts";
 import type { FlowSample } from "../../domain/data-flow/summary.ts";
 import { readServiceResults } from "../../store/data-flow/flow-services.ts";
+import { readCommonRates } from "../../store/data-flow/service-rates.ts";
 import type { Db } from "../../store/database.ts";
 import type { RolloutDetail } from "../../store/rollout/rollouts.ts";
 import { readNewTraps } from "../../store/views/rollout-traps.ts";
@@ -36,8 +37,11 @@ export async function showImpact(
   const isOpen = it.ending === null && it.finishedAt === null;
   const isAsked = hasLoss || (isOpen && (it.control.waiting !== null || it.holds.data_flow !== undefined));
   const isCounted = it.policy.dataFlow !== undefined && (isAsked || it.kind === "change");
-  const { hosts, checked } = isCounted ? await readServiceResults(db, it) : { hosts: [], checked: 0 };
-  const rows = serviceRows(hosts.flat());
+  const { hosts, checked, isReverted } = isCounted
+    ? await readServiceResults(db, it)
+    : { hosts: [], checked: 0, isReverted: false };
+  // The common rates lack a reverted host, which is the one that a user decides on.
+  const rows = serviceRows(hosts.flat(), hosts.length > 1 && !isReverted ? await readCommonRates(db, it) : []);
   if (!isAsked && rows.length === 0) return {};
   const message = describeImpact(rows, { counted: hosts.length, checked }, servicesIn(drops));
   const warnings = isAsked ? await readNewTraps(db, it) : [];

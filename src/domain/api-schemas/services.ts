@@ -38,7 +38,7 @@ export const rolloutServices = z
         label: z.string().describe("The state, for people."),
         before: rate.nullable(),
         after: rate.nullable(),
-        hosts: z.int(),
+        hosts: z.int().describe("The hosts whose rates were measured at the same time, and added up."),
       }),
     ),
   })

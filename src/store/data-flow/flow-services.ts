@@ -1,5 +1,6 @@
 /** The services of a rollout's hosts: which are lost, which a changed host has delivered, and their rates. */
 import { isAccepted, type Allowance } from "../../domain/data-flow/gate/flow-policy.ts";
+import type { HostResult } from "../../domain/data-flow/services/impact.ts";
 import { allowanceOf, lostOf, type ServiceResult } from "../../domain/data-flow/services/result.ts";
 import type { Db } from "../database.ts";
 import { ITS_ATTEMPT } from "../rollout/counts.ts";
@@ -105,15 +106,18 @@ const MAX_SHOWN_HOSTS = 100;
 export async function readServiceResults(
   db: Db,
   { fleet, n }: RolloutName,
-): Promise<{ hosts: ServiceResult[][]; checked: number }> {
-  const { rows } = await db.query<{ services: ServiceResult[] | null; checked: number }>(
-    `select (select status->'services' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as services, checked
-       from (select host, (count(*) over ())::int as checked from flow_checks where fleet = $1 and n = $2
+): Promise<{ hosts: HostResult[][]; checked: number; isReverted: boolean }> {
+  const { rows } = await db.query<{ services: ServiceResult[] | null; checked: number; at: Date; state: string }>(
+    `select (select status->'services' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as services, checked, at, state
+       from (select host, offered_at as at, state, (count(*) over ())::int as checked from flow_checks where fleet = $1 and n = $2
               order by state not in ('regressed', 'unconfirmed'), offered_at, host limit ${MAX_SHOWN_HOSTS}) c`,
     [fleet, n],
   );
   return {
-    hosts: rows.flatMap(({ services }) => (services === null ? [] : [services])),
+    hosts: rows.flatMap(({ services, at }) =>
+      services === null ? [] : [services.map((it) => ({ ...it, offeredMs: at.getTime() }))],
+    ),
+    isReverted: rows.some(({ state }) => state === "regressed"),
     checked: rows[0]?.checked ?? 0,
   };
 }

@@ -172,15 +172,17 @@ export async function readOwnChanges(
   return found;
 }
 
-/** A part of the sum would mislead, so a fleet that is too large has no sharers. `directory` has the host's fleet. */
+/** `directory` has the host's fleet. `candidates`: see `chooseSharers`. */
 export async function findSharers(
   { hosts, structureOf }: Directory,
+  candidates: readonly FleetHost[],
   host: string,
   before: string | null,
 ): Promise<{ host: string; receivers: string[] }[]> {
-  if (hosts.length > LINK_LIMITS.perFleet) return [];
+  if (candidates.length === 0) return [];
   const own = [await structureOf(before), await structureOf(hosts.find((it) => it.host === host)?.config ?? null)];
   const found = [];
-  for (const it of hosts) found.push({ host: it.host, receivers: sharedReceivers(own, await structureOf(it.config)) });
+  for (const it of candidates)
+    found.push({ host: it.host, receivers: sharedReceivers(own, await structureOf(it.config)) });
   return found.filter((it) => it.host !== host && it.receivers.length > 0);
 }

@@ -5,6 +5,7 @@ import type { GateVerdict } from "../../rollout/verdict.ts";
 import { shellWord } from "../../shell-word.ts";
 import { changeText } from "../gate/forecasts.ts";
 import { sumOf } from "../ledger.ts";
+import type { CommonRate } from "./common-rates.ts";
 import { serviceKey, worstFirst, type ServiceResult, type ServiceState } from "./result.ts";
 
 const LABELS: Readonly<Record<ServiceState, string>> = {
@@ -26,26 +27,39 @@ export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "befo
   hosts: number;
 };
 
+/** `offeredMs`: when its host got the change. */
+export type HostResult = ServiceResult & { offeredMs: number };
+
+/** The checks of hosts whose offers are no further apart cover about the same time. */
+const TOGETHER_MS = 5_000;
+
+/**
+ * The rates of the hosts that were changed together with `shown`. A host that was changed later may have had the same
+ * senders in between, so adding it would count them twice.
+ */
+function ratesBeside(
+  shown: HostResult,
+  all: readonly HostResult[],
+): Pick<ServiceRow, "before" | "after" | "isLess" | "hosts"> {
+  const together = all.filter((it) => Math.abs(it.offeredMs - shown.offeredMs) <= TOGETHER_MS);
+  const both = together.filter((it) => it.before !== null && it.after !== null);
+  const own = both.length > 0 ? both : together;
+  const sum = (key: "before" | "after"): number | null =>
+    own.some((it) => it[key] !== null) ? sumOf(own, (it) => it[key] ?? 0) : null;
+  return { before: sum("before"), after: sum("after"), isLess: own.some((it) => it.isLess), hosts: own.length };
+}
+
 /** Worst first. A service that one host delivers is not unknown, but a loss on one host is a loss. */
-export function serviceRows(results: readonly ServiceResult[]): ServiceRow[] {
-  const rows = [...Map.groupBy(results, serviceKey).values()].flatMap((all): ServiceRow | [] => {
-    const sorted = all.toSorted(worstFirst);
+export function serviceRows(results: readonly HostResult[], common: readonly CommonRate[]): ServiceRow[] {
+  const byKey = new Map(common.map(({ key, ...rates }) => [key, rates]));
+  const rank = (it: HostResult): number => (it.isLess ? 0 : it.before ? 1 : 2);
+  const rows = [...Map.groupBy(results, serviceKey)].flatMap(([key, all]): ServiceRow | [] => {
+    const sorted = all.toSorted((a, b) => worstFirst(a, b) || rank(a) - rank(b) || a.offeredMs - b.offeredMs);
     const shown = sorted.find((it) => it.basis !== undefined || it.state === "delivered") ?? sorted[0];
-    const both = all.filter((it) => it.before !== null && it.after !== null);
-    const own = both.length > 0 ? both : all;
-    const sum = (key: "before" | "after"): number | null =>
-      own.some((it) => it[key] !== null) ? sumOf(own, (it) => it[key] ?? 0) : null;
     if (shown === undefined) return [];
-    return {
-      signal: shown.signal,
-      name: shown.name,
-      state: shown.state,
-      isLess: all.some((it) => it.isLess),
-      label: LABELS[shown.state],
-      before: sum("before"),
-      after: sum("after"),
-      hosts: own.length,
-    };
+    const { signal, name, state } = shown;
+    const rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
+    return { signal, name, state, label: LABELS[state], ...rates };
   });
   return rows.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0) || (a.name < b.name ? -1 : 1));
 }

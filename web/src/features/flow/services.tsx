@@ -80,9 +80,7 @@ export const RolloutServices = ({ services }: { services: Rollout["services"] })
     <Card
       id="services"
       title="Services"
-      aside={
-        <span className="muted">On {plural(services.hosts, "changed host")}, each averaged since its restart</span>
-      }
+      aside={<span className="muted">On {plural(services.hosts, "changed host")}</span>}
     >
       <Rows
         {...services}
@@ -90,6 +88,7 @@ export const RolloutServices = ({ services }: { services: Rollout["services"] })
           { title: "Data", cell: (it) => SIGNAL_ITEMS[it.signal] },
           { title: "Before", right: true, cell: (it) => rate(it.before) },
           { title: "After", right: true, cell: (it) => rate(it.after) },
+          { title: "Hosts", right: true, cell: (it) => number(it.hosts) },
           { title: "Result", cell: (it) => <Badge state={TONES[it.state] ?? "none"} label={it.label} /> },
         ]}
       />
