@@ -198,7 +198,7 @@ describe("a fleet that sends to another", () => {
     await world.commit({ team: "other" }, "other-team");
     await pass(2);
     expect(await warningsFor({ batch: CHANGED, policy: POLICY, ...own })).toEqual(
-      state === "paused" ? [] : [mentioning("sendsTo")],
+      own.sendsTo?.length ? [] : [mentioning("sendsTo")],
     );
     await change(own);
     await pass(8);
