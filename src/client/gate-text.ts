@@ -8,6 +8,7 @@ function verdictText({ verdict, isBeforeRestart }: Gate): string {
     return isBeforeRestart === true
       ? "The gate will hold the rollout before any restart"
       : "The gate will stop the rollout in its first wave";
+  if (verdict === "fail") return "The change will fail on hosts that lack a variable or file";
   if (verdict === "revert") return "The gate will revert the first wave";
   return verdict === "clear" ? "Nothing speaks against the change" : "The plan cannot tell what the gate will do";
 }

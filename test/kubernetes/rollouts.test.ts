@@ -153,6 +153,7 @@ describe.concurrent("a Deployment", () => {
     const rollout = await release.rollOut(LOSSY);
     context.expect(rollout).toMatchObject({ state: "paused", counts: { rolled_back: 1, pending: 2 } });
     context.expect(rollout.reason).toMatch(/; canary dropping-\S+\.otel\.prod was reverted/);
+    context.expect(await release.lostSignals(rollout)).toEqual(["logs"]);
     for (const pod of await release.ready(3)) await release.exportOf(pod);
     context.expect(await senders.stop()).toMatchObject({ refused: [], lowestEndpoints: 2 });
   });

@@ -174,6 +174,7 @@ describe("where the kubelet's folder is noexec too", () => {
       ...withProcessor("probabilistic_sampler", { sampling_percentage: 0 }),
     });
     context.expect(lossy.reason).toMatch(/; (?:canary|host) \S+ was reverted/);
+    context.expect(await release.lostSignals(lossy)).toEqual(["logs"]);
     await release.settled(1, FIRST);
 
     await release.install(`${flags},image.tag=${SECOND}`);

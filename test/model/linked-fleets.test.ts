@@ -8,6 +8,7 @@ import { readFlowMap } from "../../src/store/flow-graph/read-map.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { must } from "./support/examples.ts";
 import { EDGE, objectsOf, withChange, type Fleet, type Policy } from "./support/repository.ts";
+import { readViews } from "./support/views.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
@@ -126,6 +127,8 @@ describe("a fleet that sends to another", () => {
     await change();
     await pass(12);
     expect([world.newest?.state, world.newest?.reason.includes("pay")]).toEqual([state, after === 0]);
+    const { api } = await readViews(database.pool, must(world.newest), world.clock.tick());
+    expect(api.services?.message.includes("Every service")).toBe(state === "succeeded");
   });
 
   test("is held until the host at its endpoint delivers again, however long that takes", async () => {

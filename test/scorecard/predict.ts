@@ -27,8 +27,13 @@ function measure(before: readonly FlowSample[], after: readonly FlowSample[]): M
   const streams = all.filter(({ records }) => records >= MIN_ITEMS);
   // A forecast gives no figure if a processor fails on the sample.
   const hasErrors = SIGNALS.some((it) => now[it].refused > old[it].refused);
-  return { fleet: "", streams: hasErrors ? [] : streams, isComplete: !hasErrors && streams.length === all.length };
+  // Nor is it complete if a processor begins to warn: see `collector_warns` in measured-fleets.ts.
+  const isComplete = !hasErrors && (warns(before) || !warns(after)) && streams.length === all.length;
+  return { fleet: "", streams: hasErrors ? [] : streams, isComplete };
 }
+
+const warns = (samples: readonly FlowSample[]): boolean =>
+  samples.some((it) => it.complaints?.rows.some(({ kind, type }) => kind === "processor" && type === "log"));
 
 const servicesIn = (samples: readonly FlowSample[], signal: Signal, exporter: string): Set<string> =>
   new Set(

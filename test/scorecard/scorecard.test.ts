@@ -169,21 +169,21 @@ const details = (results: readonly Result[]): string =>
 
 test("no prediction of plan is false, and its declarations end the predicted stop", async () => {
   const outcomes = ["passed", "no evidence", "held", "reverted"];
-  const allowed = {
+  const allowed: Record<string, string[]> = {
     revert: ["reverted"],
     hold: ["held"],
     "hold or revert": ["held", "reverted"],
     clear: ["passed"],
     unknown: outcomes,
   };
-  const all = (["tuning", "held-out", "held-out-2", "pipelines"] as const)
+  const all = (["tuning", "held-out", "held-out-2", "held-out-3", "pipelines"] as const)
     .flatMap((set) => resultsOf(set))
     .flatMap((it) =>
       Object.entries(predict(it)).map(([input, gate = expect.fail(it.name)]) => {
         return { it, input, gate, said: gate.mayRevert === true ? ("hold or revert" as const) : gate.verdict };
       }),
     );
-  expect(all.flatMap(({ it, said }) => (allowed[said].includes(it.outcome) ? [] : `${it.name}: ${said}`))).toEqual([]);
+  expect(all.flatMap(({ it, said }) => (allowed[said]?.includes(it.outcome) ? [] : `${it.name}: ${said}`))).toEqual([]);
   const stillStopped = all.filter(({ it, input, gate }) => {
     if (input === "plain" || gate.declarations.length === 0) return false;
     const expected = [it.dataFlow?.["expected"] ?? [], gate.declarations].flat();

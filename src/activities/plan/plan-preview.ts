@@ -27,7 +27,7 @@ import { readConsistently, type Db, type Pool } from "../../store/database.ts";
 import { readUnresolved } from "../../store/diagnostics/references.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
 import type { Configs } from "../../store/plan/baseline-states.ts";
-import { readOfferFacts } from "../../store/plan/offer-facts.ts";
+import { hasHostsInFlight, readOfferFacts } from "../../store/plan/offer-facts.ts";
 import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
 import { readRevokedHolds } from "../../store/artifact/revoked-holds.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
@@ -42,7 +42,9 @@ import { addEffects } from "./preview-effects.ts";
 import { previewFlow } from "./preview-flow.ts";
 import { previewGate } from "./preview-gate.ts";
 import type { MeasuredFleet } from "../../domain/api-schemas/gate-prediction.ts";
-import { cannotTell, willStop } from "../../domain/data-flow/predict/predict-gate.ts";
+import { predictFailure } from "../../domain/diagnostics/predict-failure.ts";
+import type { Threshold } from "../../domain/rollout/threshold.ts";
+import { willStop } from "../../domain/data-flow/predict/predict-gate.ts";
 import { addLinkWarnings } from "./preview-links.ts";
 import { addTraffic } from "./preview-traffic.ts";
 import { declaredEffect } from "../../domain/data-flow/gate/forecasts.ts";
@@ -169,7 +171,7 @@ async function previewFleets(
   for (const input of inputs.toSorted((a, b) => depthOf(a) - depthOf(b))) {
     const leader = fleets.find(({ fleet }) => fleet === input.plan.follows?.fleet);
     const preview = await previewOne(tx, input, { objects, leader, configs, measured, now });
-    fleets.push(withStop(await withUnresolved(tx, preview, configs), leader));
+    fleets.push(withStop(await withUnresolved(tx, preview, input.work.policy.threshold, configs), leader));
   }
   await addEffects(tx, fleets, { snapshot, agents, work }, configs);
   const edited = fleets.filter((it) => it.targets.length > 0 || isRedefined(applied, snapshot, it.fleet));
@@ -186,16 +188,11 @@ function withStop(preview: PreviewedFleet, leader: PreviewedFleet | undefined): 
   return stoppedBy === undefined ? preview : { ...preview, stoppedBy };
 }
 
-async function withUnresolved(tx: Db, preview: PreviewedFleet, configs: Configs): Promise<PreviewedFleet> {
+async function withUnresolved(tx: Db, preview: PreviewedFleet, threshold: Threshold, configs: Configs): Promise<PreviewedFleet> {
   if (preview.isRevert === true) return preview; // reverts are not checked
   const unresolvedReferences = await readUnresolved(tx, preview.targets, configs);
   if (unresolvedReferences.length === 0) return preview;
-  const isOpen = preview.gate !== undefined && preview.gate.isBeforeRestart !== true;
-  return {
-    ...preview,
-    unresolvedReferences,
-    ...(isOpen && { gate: cannotTell("hosts lack a variable or file that the change needs") }),
-  };
+  return { ...preview, unresolvedReferences, ...predictFailure(preview, unresolvedReferences, threshold) };
 }
 
 type Setting = {
@@ -229,6 +226,7 @@ async function previewOne(tx: Db, { work, row, plan }: FleetInput, setting: Sett
     },
     held: row.held === null ? null : { n: row.held.n, because: row.held.because },
     revoked: revoked?.revoked ?? null,
+    hasHostsInFlight: plan.active !== null && (await hasHostsInFlight(tx, plan.fleet, plan.active.n)),
     carrier: carrierOf(executorOf(objects, work.fleet)).kind,
     leader,
     nowMs: now.getTime(),

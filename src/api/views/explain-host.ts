@@ -5,7 +5,7 @@ import { explainFirstInstall } from "../../domain/first-install/explain.ts";
 import type { explanation } from "../../domain/api-schemas/agent.ts";
 import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { withBrokenFleet } from "../../domain/explain/explain-broken-fleet.ts";
-import { explainHost, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
+import { explainHost, withoutCause, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
 import type { HostExplained } from "../../domain/explain/host-verdict.ts";
 import {
   explainDeparture,
@@ -82,24 +82,13 @@ export async function explainWhole(
   const install = firstInstallOf(agent);
   const departure = agent.connected || agent.refusal !== null ? undefined : await readDeparture(pool, agent.uid);
   const broken = agent.kind === "collector" ? await readBrokenFleetOf(pool, agent.uid, agent.fleet) : undefined;
-  const explained = departure
-    ? explainDeparture(agent.hostName, departure)
-    : withOutage(
-        agent,
-        install !== null
-          ? explainFirstInstall(install, facts)
-          : explainHost({
-              ...facts,
-              chosenBy,
-              carrier,
-              hasImageVersion,
-              mayRetry,
-              owed: await readOwed(pool, agent),
-            }),
-      );
+  const all = { ...facts, chosenBy, carrier, hasImageVersion, mayRetry, owed: await readOwed(pool, agent) };
+  const update = install === null ? explainHost(all) : explainFirstInstall(install, facts);
+  const explained = departure ? explainDeparture(agent.hostName, departure) : withOutage(agent, update);
   const withheld = (await readAppliedWithheld(pool)).find((it) => it.changedFleets.includes(agent.fleet ?? ""));
   const shown = agent.stall === null && agent.connected ? withDoubt(explained, agent.hostName, target) : explained;
   const { verdict, says, next, waitsFor, todo } = broken ? withBrokenFleet(shown, broken) : shown;
+  const [outcome, hasParts] = [withoutCause(all, update), !departure && !broken && !withheld && agent.refusal === null];
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -108,6 +97,7 @@ export async function explainWhole(
       withheld === undefined
         ? says
         : `${says}. Git has more for its fleet, but ${showWithheld(withheld, null, true).message}`,
+    ...(hasParts && { update: { says: update.says, ...(outcome && { outcome }) } }),
     next: showNext(next),
     waitsFor,
     todo,

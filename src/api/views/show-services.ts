@@ -37,13 +37,13 @@ export async function showImpact(
   const isOpen = it.ending === null && it.finishedAt === null;
   const isAsked = hasLoss || (isOpen && (it.control.waiting !== null || it.holds.data_flow !== undefined));
   const isCounted = it.policy.dataFlow !== undefined && (isAsked || it.kind === "change");
-  const { hosts, checked, isReverted } = isCounted
+  const { hosts, checked, findings, isReverted } = isCounted
     ? await readServiceResults(db, it)
-    : { hosts: [], checked: 0, isReverted: false };
+    : { hosts: [], checked: 0, findings: [], isReverted: false };
   // The common rates lack a reverted host, which is the one that a user decides on.
   const rows = serviceRows(hosts.flat(), hosts.length > 1 && !isReverted ? await readCommonRates(db, it) : []);
   if (!isAsked && rows.length === 0) return {};
-  const message = describeImpact(rows, { counted: hosts.length, checked }, servicesIn(drops));
+  const message = describeImpact(rows, { counted: hosts.length, checked, findings }, servicesIn(drops));
   const warnings = isAsked ? await readNewTraps(db, it) : [];
   return {
     services: { message, lost: servicesIn(drops), hosts: hosts.length, ...limited(rows) },

@@ -84,7 +84,7 @@ function gateParts(plan: PlanPreview, maxBytes: number): string[] {
       ? head
       : `${head} ${inline(declareText(policy))}\n\n${diffBlock(declarationLines(gate), "yaml")}\n`;
   });
-  return titled("Data flow gate", bounded(lines, maxBytes));
+  return titled("Prediction", bounded(lines, maxBytes));
 }
 
 /** Fleets with an effect come first. */

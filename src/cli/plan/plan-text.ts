@@ -1,6 +1,7 @@
 /** A plan as plain text. The Markdown form is built from the same parts. */
 import type { Schemas } from "../../client/client.ts";
 import { declarationLines, declareText, gateText } from "../../client/gate-text.ts";
+import { outcomeText, rolloutsText } from "../../client/outcome-text.ts";
 import { gatesTitle, hiddenTexts, moveText, unplannedText } from "../../client/risk-text.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
@@ -51,7 +52,7 @@ export function describePlan(it: PlanPreview, all: boolean): string {
 const list = (title: string, lines: readonly string[]): string =>
   [title, ...lines.map((line) => `  ${visible(line)}`)].join("\n");
 
-/** The fleets whose gate will stop the change come first. */
+/** The fleets in which the change will stop come first. */
 export const predictions = ({ fleets }: PlanPreview): (Fleet & Required<Pick<Fleet, "gate">>)[] =>
   fleets
     .flatMap(({ gate, ...it }) => (gate === undefined ? [] : { ...it, gate }))
@@ -62,9 +63,8 @@ export const planName = ({ revision, commit }: PlanPreview): string =>
 
 export function planSummary(plan: PlanPreview): string {
   const { fleets, agents } = plan;
-  const rollouts = fleets.filter(({ targets }) => targets > 0);
-  const hosts = rollouts.reduce((sum, { targets }) => sum + targets, 0);
-  return `${plural(rollouts.length, "rollout")}, affecting ${hosts} of ${plural(agents, "host")}${unplannedText(plan)}`;
+  const hosts = fleets.reduce((sum, { targets }) => sum + targets, 0);
+  return `${rolloutsText(fleets) ?? "0 rollouts"}, affecting ${hosts} of ${plural(agents, "host")}${unplannedText(plan)}`;
 }
 
 type Issue = Pick<PlanPreview["issues"][number], "file" | "line" | "column" | "message" | "code">;
@@ -127,14 +127,6 @@ export function unchangedLines(it: PlanPreview, all: boolean): string[] {
 const isQuiet = (it: Fleet): boolean =>
   it.targets === 0 && it.outcome === "nothing" && it.leftOut + it.joiners + it.catchUp === 0 && !it.effects?.length;
 
-const OUTCOME: Record<Fleet["outcome"], string> = {
-  rollout: "starts a rollout",
-  supersedes: "ends the active rollout and starts a new one",
-  waits: "starts a rollout after the active one",
-  held: "blocked",
-  nothing: "no rollout",
-};
-
 function withoutRollback(it: Fleet): string[] | null {
   if (it.withoutWayBack === 0) return null;
   const hosts = hostList(it.withoutWayBack, it.withoutWayBackHosts);
@@ -172,7 +164,7 @@ export function fleetFields(it: Fleet): Field[] {
     ["Blocked", blocked],
     [
       "Waits for",
-      (it.stoppedBy ?? it.fleet) === it.fleet ? null : `fleet ${it.stoppedBy}, whose gate will stop the change`,
+      (it.stoppedBy ?? it.fleet) === it.fleet ? null : `fleet ${it.stoppedBy}, where the change will stop`,
     ],
     ["Start", hasTimes ? whenOf(it.startsAt) : null],
     ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
@@ -190,7 +182,7 @@ export function fleetFields(it: Fleet): Field[] {
 }
 
 export const fleetTitle = (it: Fleet): string =>
-  `Fleet ${it.fleet} → ${it.version ?? "configuration"}: ${OUTCOME[it.outcome]}`;
+  `Fleet ${it.fleet} → ${it.version ?? "configuration"}: ${outcomeText(it)}`;
 
 const describeFleet = (it: Fleet): string =>
   sections(

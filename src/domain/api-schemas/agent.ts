@@ -231,6 +231,16 @@ export const explanation = z.object({
     .array(z.object({ text: z.string(), command: z.string().nullable() }))
     .exactOptional()
     .describe("Present for a watched host: the steps that make it a managed one."),
+  update: z
+    .object({
+      says: z.string().describe("Leaves out trouble in the data flow."),
+      outcome: z
+        .object({ rollout: z.string(), says: z.string() })
+        .exactOptional()
+        .describe("Also leaves out why this rollout has stopped or failed."),
+    })
+    .exactOptional()
+    .describe("Shorter forms of `says`, to show beside the host's problems from `GET /status`."),
   because: z.array(z.object({ what: z.string(), why: z.string() })),
 });
 

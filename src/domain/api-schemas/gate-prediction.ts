@@ -29,9 +29,9 @@ const flag = z.boolean().exactOptional();
 
 export const gatePrediction = z.object({
   verdict: z
-    .enum(["hold", "revert", "clear", "unknown"])
+    .enum(["hold", "revert", "fail", "clear", "unknown"])
     .describe(
-      "`revert`: the first changed hosts are reverted. `clear`: nothing speaks against the change. `unknown`: the plan cannot tell.",
+      "`revert`: the first changed hosts are reverted. `fail`: hosts lack a variable or file, so their update fails. `clear`: nothing speaks against the change. `unknown`: the plan cannot tell.",
     ),
   reason: z.string(),
   basis: z

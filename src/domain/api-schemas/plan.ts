@@ -97,11 +97,16 @@ export const fleetPreview = z.object({
   outcome: z
     .enum(OUTCOMES)
     .describe(
-      "`rollout`: a rollout is planned immediately. `supersedes`: it replaces the active rollout. `waits`: " +
-        "it follows the active rollout. `held`: the fleet is blocked and the change is not planned again. " +
+      "`rollout`: a rollout is planned immediately. `supersedes`: the change ends the active rollout. `waits`: " +
+        "it waits for the active rollout. `held`: the fleet is blocked and the change is not planned again. " +
         "`nothing`: no rollout.",
     ),
   because: z.string(),
+  startsRollout: z
+    .boolean()
+    .nullable()
+    .exactOptional()
+    .describe("Null if that depends on the state in which the active rollout leaves its hosts. Absent up to 0.5.0."),
   targets: z.int(),
   up: z.int().describe("Targets that get a newer version."),
   down: z.int().describe("Targets that get an older version."),
@@ -127,12 +132,12 @@ export const fleetPreview = z.object({
     ),
   gate: gatePrediction
     .exactOptional()
-    .describe("What the data flow gate will do at the present traffic. Absent if no gate applies."),
+    .describe("What the data flow gate will do at the present traffic. Absent if no gate applies and no host is known to fail."),
   stoppedBy: z
     .string()
     .exactOptional()
     .describe(
-      "This fleet, or one that it follows, if that fleet's gate will stop the change. The estimated times then do not apply.",
+      "This fleet, or one that it follows, if that fleet's gate or failures will stop the change. The estimated times then do not apply.",
     ),
   unresolvedReferences,
   effects: z

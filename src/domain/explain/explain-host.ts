@@ -162,11 +162,27 @@ function ofTarget(it: HostFacts, { rollout, explained }: HostTarget, verdict: Ho
   const { what, next, waitsFor, todo } = explained;
   return {
     verdict,
-    says: `${gapText(it)}. ${rollout.endsWith("/0") ? "Catch-up" : "Rollout"} ${rollout}: ${what}`,
+    says: `${leadOf(it, rollout)}: ${what}`,
     next,
     waitsFor,
     todo,
   };
+}
+
+const leadOf = (it: HostFacts, rollout: string): string =>
+  `${gapText(it)}. ${rollout.endsWith("/0") ? "Catch-up" : "Rollout"} ${rollout}`;
+
+const OUTCOMES: Partial<Record<HostVerdict, string>> = {
+  paused: "is paused",
+  failed: "failed on this host",
+  in_progress: "has not finished on this host",
+};
+
+/** The host's place in its rollout, for a screen on which a problem gives the cause. */
+export function withoutCause(it: HostFacts, { verdict }: HostExplained): { rollout: string; says: string } | undefined {
+  const [rollout, outcome] = [it.target?.rollout, OUTCOMES[verdict]];
+  if (rollout === undefined || outcome === undefined || it.owed != null) return undefined;
+  return { rollout, says: `${leadOf(it, rollout)} ${outcome}` };
 }
 
 const SHORT = 12;

@@ -1,4 +1,5 @@
 /** The services of a rollout's hosts: which are lost, which a changed host has delivered, and their rates. */
+import type { GateFinding } from "../../domain/data-flow/gate/flow-check.ts";
 import { isAccepted, type Allowance } from "../../domain/data-flow/gate/flow-policy.ts";
 import type { HostResult } from "../../domain/data-flow/services/impact.ts";
 import { allowanceOf, lostOf, type ServiceResult } from "../../domain/data-flow/services/result.ts";
@@ -106,9 +107,10 @@ const MAX_SHOWN_HOSTS = 100;
 export async function readServiceResults(
   db: Db,
   { fleet, n }: RolloutName,
-): Promise<{ hosts: HostResult[][]; checked: number; isReverted: boolean }> {
-  const { rows } = await db.query<{ services: ServiceResult[] | null; checked: number; at: Date; state: string }>(
-    `select (select status->'services' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as services, checked, at, state
+): Promise<{ hosts: HostResult[][]; findings: GateFinding[]; checked: number; isReverted: boolean }> {
+  const { rows } = await db.query<{ services: ServiceResult[] | null; findings: GateFinding[] | null; checked: number; at: Date; state: string }>(
+    `select (select status->'services' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as services, checked, at, state,
+        (select status->'findings' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as findings
        from (select host, offered_at as at, state, (count(*) over ())::int as checked from flow_checks where fleet = $1 and n = $2
               order by state not in ('regressed', 'unconfirmed'), offered_at, host limit ${MAX_SHOWN_HOSTS}) c`,
     [fleet, n],
@@ -118,6 +120,7 @@ export async function readServiceResults(
       services === null ? [] : [services.map((it) => ({ ...it, offeredMs: at.getTime() }))],
     ),
     isReverted: rows.some(({ state }) => state === "regressed"),
+    findings: rows.flatMap(({ findings }) => findings ?? []),
     checked: rows[0]?.checked ?? 0,
   };
 }

@@ -35,3 +35,11 @@ export async function readOfferFacts(
     ]),
   );
 }
+
+export async function hasHostsInFlight(db: Db, fleet: string, n: number): Promise<boolean> {
+  const { rowCount } = await db.query(
+    "select from attempts where fleet = $1 and n = $2 and finished_at is null and phase <> 'pending' limit 1",
+    [fleet, n],
+  );
+  return rowCount === 1;
+}

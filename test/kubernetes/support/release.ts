@@ -8,7 +8,7 @@ import type { Pod } from "../../containers/support/pod-spec.ts";
 import { run, until } from "../../containers/support/shell.ts";
 import type { Agent } from "../../containers/support/site.ts";
 import { deliver } from "../../containers/support/traffic.ts";
-import type { Rollout } from "../../host/support/fleet.ts";
+import type { Rollout, Target } from "../../host/support/fleet.ts";
 import { FIRST } from "../../host/support/releases.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startSenders, type Kind, type Senders } from "./senders.ts";
@@ -132,6 +132,12 @@ export class Release {
       };
       return eventually(`rollout ${name}/${n} makes progress`, probe, ROLLOUT_MS, { pause: () => delay(500) });
     };
+  }
+
+  /** The signals for whose loss the gate has reverted pods. */
+  async lostSignals({ n }: Rollout): Promise<(string | null | undefined)[]> {
+    const { items } = await this.world.site.api<{ items: Target[] }>(`/rollouts/${this.name}/${n}/targets`);
+    return items.flatMap(({ dataFlow }) => (dataFlow?.state === "regressed" ? [dataFlow.findings?.[0]?.site.signal] : []));
   }
 
   async rollOut(edits: Edits): Promise<Rollout> {

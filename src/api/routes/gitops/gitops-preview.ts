@@ -146,6 +146,7 @@ function showFleet(it: PreviewedFleet, hostNames: ReadonlyMap<string, string>): 
     policy: it.policy,
     outcome: it.outcome,
     because: it.because,
+    startsRollout: it.startsRollout,
     targets: it.targets.length,
     up: it.up,
     down: it.down,

@@ -39,10 +39,12 @@ export function explanationText(it: Explanation, fit?: Fit, all: readonly Proble
   // With any other verdict, the sentence also says why the host is not updated.
   const isSaid = problems.some(isFault) && (it.verdict === "in_sync" || it.verdict === "unhealthy");
   const isAdvised = isSaid || problems.some(({ rollout }) => rollout !== null);
-  const details = fields(it.because.map(detailField), "  ");
+  const says = isSaid ? "" : sentenceBeside(it, problems);
+  const said = [says, ...problems.flatMap(({ evidence }) => evidence)].join("\n");
+  const details = fields(it.because.map((one) => detailField(one, said)), "  ");
   return sections(
     problemsText(problems, fit),
-    isSaid ? "" : plain(it.says),
+    plain(says),
     fields([...(isAdvised ? [] : nextFields(it)), lossField(it)]),
     stepsText("To manage this host:", it.steps ?? [], fit),
     walkText("Version", it.version),
@@ -51,10 +53,19 @@ export function explanationText(it: Explanation, fit?: Fit, all: readonly Proble
   );
 }
 
-/** Most statements have the form `Label: value`. A reason that only repeats the statement is left out. */
-function detailField({ what, why }: Explanation["because"][number]): Field {
+/** Leaves out the causes that the problems give. The hosts of one problem can have failed for different reasons. */
+function sentenceBeside({ uid, says, verdict, update }: Explanation, problems: readonly Problem[]): string {
+  if (update === undefined || !problems.some(isFault)) return says;
+  const { outcome } = update;
+  const own = problems.find(({ rollout }) => rollout !== null && `${rollout.fleet}/${rollout.n}` === outcome?.rollout);
+  if (outcome === undefined || own === undefined) return update.says;
+  return verdict === "paused" ? outcome.says : `${outcome.says}. For its attempts, run: myrctl rollouts target ${outcome.rollout} ${uid}`;
+}
+
+/** Most statements have the form `Label: value`. A reason that repeats the statement or `said` is left out. */
+function detailField({ what, why }: Explanation["because"][number], said: string): Field {
   const [, label = "Note", value = what] = /^([A-Z][\w ]{0,24}): (.+)$/s.exec(what) ?? [];
-  return [label, what.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
+  return [label, `${what}\n${said}`.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
 }
 
 /** Consecutive lines of one step share a label. */

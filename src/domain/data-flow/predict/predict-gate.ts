@@ -178,6 +178,10 @@ function whyUnsettled({ canaries }: Gated, streams: readonly Measured[]): string
   const selecting = canaries.flatMap(({ change }) => change.outputs.filter((it) => selectsServices(it, change)));
   if (selecting.length > 0 && canaries.some(({ baseline }) => baseline.services !== undefined))
     return "the gate allows that total, and checks each service on the hosts";
+  // A connector emits on its own schedule, which a sample does not have.
+  const isDerived = ({ change }: Canary): boolean => change.outputs.some((it) => it.isTouched && it.after?.isDerived);
+  if (canaries.some((it) => it.baseline.services !== undefined && isDerived(it)))
+    return "only a host can show when a connector emits each service";
   const hasEffect = streams.some(({ items }) => changeText(items) !== "0%");
   return selecting.length > 0 && !hasEffect ? "the edit may select data that the sample lacks" : undefined;
 }

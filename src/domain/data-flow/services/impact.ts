@@ -3,6 +3,7 @@ import { printableName } from "../../explain/describe-headline.ts";
 import { plural, quoteName, shortList } from "../../plural.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { shellWord } from "../../shell-word.ts";
+import { isStop, type GateFinding } from "../gate/flow-check.ts";
 import { changeText } from "../gate/forecasts.ts";
 import { sumOf } from "../ledger.ts";
 import type { CommonRate } from "./common-rates.ts";
@@ -77,10 +78,17 @@ const GROUPS: [label: string, states: ServiceState[]][] = [
 /** Smaller changes are mostly noise. */
 const NOTABLE = 0.8;
 
+type Counted = Record<"counted" | "checked", number> & { findings?: readonly GateFinding[] };
+
+/** Services are counted in front of the exporters. */
+const BEHIND_COUNTS: GateFinding["rule"][] = ["export_fails", "queue_grows", "next_fleet_fails", "blind_exporter"];
+const isBehindCounts = (it: GateFinding): boolean =>
+  isStop(it) && BEHIND_COUNTS.includes(it.rule);
+
 /** `counted`: the hosts that the rows cover, of all that were `checked`. `lost` can be from an earlier rollout of the change. */
 export function describeImpact(
   rows: readonly ServiceRow[],
-  { counted, checked }: Record<"counted" | "checked", number>,
+  { counted, checked, findings = [] }: Counted,
   lost: readonly string[] = [],
 ): string {
   const compared = rows.filter(({ before }) => before !== null && before > 0);
@@ -104,7 +112,10 @@ export function describeImpact(
     counted < checked ? `${counted} of ${plural(checked, "changed host")}` : plural(counted, "changed host");
   const absent = lost.filter((name) => !rows.some((it) => it.name === name));
   if (absent.length > 0) missing.unshift(`Lost earlier with this change, and not seen since: ${servicesText(absent)}.`);
-  const head = missing.length === 0 ? [`Every service of ${hosts} has been seen there since the change.`] : missing;
+  const seen = findings.some(isBehindCounts)
+    ? `The counts of ${hosts} are taken before the export, so they do not show which services arrive.`
+    : `Every service of ${hosts} has been seen there since the change.`;
+  const head = missing.length === 0 ? [seen] : missing;
   return [
     ...head,
     ...sentence("Sending less", less),

@@ -36,6 +36,8 @@ export type PreviewInput = {
   held: { n: number | null; because: string } | null;
   /** Who revoked the desired release, and why. Null if it is not revoked. */
   revoked: Attribution | null;
+  /** The active rollout is updating or reverting some host. */
+  hasHostsInFlight: boolean;
   /** The kind of executor that installs the version. Default: the updater. */
   carrier?: CarrierKind;
   /** The preview of the fleet that this one follows. */
@@ -63,6 +65,8 @@ export type FleetPreview = {
   policy: string;
   outcome: Outcome;
   because: string;
+  /** Null if that depends on the state in which an active rollout leaves its hosts. */
+  startsRollout: boolean | null;
   isRevert?: boolean;
   targets: PlanTarget[];
   up: number;
@@ -90,7 +94,7 @@ export type FleetPreview = {
 
 export function previewFleet(asked: PreviewInput): FleetPreview {
   const now = planFleet(asked.plan);
-  const { outcome, because, follows } = evaluateOutcome(asked.plan, now, asked.held);
+  const { outcome, because, follows, startsRollout = outcome === "rollout" } = evaluateOutcome(asked, now);
   const { targets: all = [], holds = {}, isRevert = false } = follows.action.do === "create" ? follows.action : {};
   const targets = withoutDeparted(all, asked.plan.hosts);
   const input = isRevert ? { ...asked, policy: revertPolicy(asked.policy) } : asked;
@@ -120,6 +124,7 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     version: input.version,
     policy: input.policy.name,
     outcome,
+    startsRollout,
     because: [because, ...describeWaits(input, holds, moves.length > 0)].join("; "),
     targets,
     up: moves.length - down,
@@ -167,10 +172,9 @@ const isDown = ({ fromVersion, toVersion }: PlanTarget): boolean =>
  * far it gets.
  */
 function evaluateOutcome(
-  plan: PlanInput,
+  { plan, held, hasHostsInFlight }: PreviewInput,
   now: FleetPlan,
-  held: PreviewInput["held"],
-): { outcome: Outcome; because: string; follows: FleetPlan } {
+): { outcome: Outcome; because: string; follows: FleetPlan; startsRollout?: boolean | null } {
   const { action } = now;
   if (action.do === "create")
     return { outcome: "rollout", because: "the commit changes the desired state", follows: now };
@@ -183,16 +187,32 @@ function evaluateOutcome(
       awaits: null,
       hosts: plan.hosts.map((host) => ({ ...host, isTarget: false, openIn: "none" })),
     });
-    const then = after.hold === null ? "this change starts" : `the change is blocked: ${after.hold}`;
-    return action.do === "supersede"
-      ? { outcome: "supersedes", because: `rollout ${first} stops making offers, then ${then}`, follows: after }
-      : { outcome: "waits", because: `rollout ${first} must end first`, follows: after };
+    const isSuperseded = action.do === "supersede";
+    const mayOffer = !isSuperseded && (plan.active?.ending ?? "rollback") === "rollback";
+    const startsRollout = startsAfter(plan, after, mayOffer || hasHostsInFlight);
+    const ends = `rollout ${first} ${isSuperseded ? "stops making offers" : "must end first"}`;
+    const because = `${ends}, then ${describeSequel(after, startsRollout)}`;
+    return { outcome: isSuperseded ? "supersedes" : "waits", because, follows: after, startsRollout };
   }
   const because = action.do === "nothing" ? action.because : "";
   if (now.hold !== null) return { outcome: "held", because, follows: now };
   if (!isNew && isBlockedChange(plan.newest, now.changeKey))
     return { outcome: "held", because: held?.because ?? because, follows: now };
   return { outcome: "nothing", because, follows: now };
+}
+
+/** While hosts still change, the next report can give a revert its first target, or take away its last one. */
+function startsAfter({ hosts }: PlanInput, { action, hold }: FleetPlan, mayHostsChange: boolean): boolean | null {
+  if (!mayHostsChange || hold !== null) return action.do === "create";
+  if (action.do !== "create") return null;
+  const open = new Set(hosts.flatMap(({ uid, openIn }) => (openIn === "none" ? [] : uid)));
+  return action.isRevert && action.targets.every(({ host }) => open.has(host)) ? null : true;
+}
+
+function describeSequel({ hold }: FleetPlan, startsRollout: boolean | null): string {
+  if (hold !== null) return `the change is blocked: ${hold}`;
+  if (startsRollout === null) return "a rollout starts only if hosts are left with another state";
+  return startsRollout ? "this change starts" : "no host needs a rollout";
 }
 
 function whyNotOffered(

@@ -9,7 +9,7 @@ import { DataTable, type Column } from "../../ui/data-table.tsx";
 import { Fact, Facts } from "../../ui/facts.tsx";
 import { At } from "../../ui/time.tsx";
 import { hostPath } from "../agents/host-path.ts";
-import { changeCounts, OUTCOMES, skipReasons, type FleetPlan, type SkipReason } from "./plan-text.ts";
+import { changeCounts, outcomeLabel, skipReasons, type FleetPlan, type SkipReason } from "./plan-text.ts";
 import css from "./git-preview.module.css";
 import { UnresolvedFact } from "../agents/unresolved-fact.tsx";
 
@@ -19,7 +19,7 @@ export function FleetPlanCard({ plan }: { plan: FleetPlan }) {
   const reasons = skipReasons(plan);
   const unlisted = plan.refused + plan.leftOut - plan.refusedHosts.length - plan.leftOutHosts.length;
   return (
-    <Card id={`plan-${plan.fleet}`} title={`Fleet ${plan.fleet}`} aside={OUTCOMES[plan.outcome]}>
+    <Card id={`plan-${plan.fleet}`} title={`Fleet ${plan.fleet}`} aside={outcomeLabel(plan)}>
       <PlanFacts plan={plan} />
       {plan.targets > 0 && (
         <DataTable

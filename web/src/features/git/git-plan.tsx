@@ -12,7 +12,7 @@ import { Estimate, FleetPlanCard } from "./fleet-plan.tsx";
 import { issueCounts } from "./git-text.ts";
 import { IssueList } from "./issue-list.tsx";
 import { PlanRisks } from "./plan-risks.tsx";
-import { isUnaffected, offerable, OUTCOMES, planSummary, type FleetPlan } from "./plan-text.ts";
+import { isUnaffected, offerable, outcomeLabel, planSummary, type FleetPlan } from "./plan-text.ts";
 import type { Plan } from "./reads-git.ts";
 
 export function GitPlan({ plan }: { plan: Plan }) {
@@ -63,14 +63,14 @@ const COLUMNS: readonly Column<FleetPlan>[] = [
     title: "Version",
     cell: (it) => it.version ?? (it.imageVersionHosts === undefined ? "Not managed" : "Set by the image"),
   },
-  { title: "Outcome", cell: ({ outcome }) => OUTCOMES[outcome] },
+  { title: "Outcome", cell: outcomeLabel },
   { title: "Hosts", cell: (it) => count(offerable(it)), right: true },
   { title: "Cannot be updated", cell: ({ refused }) => count(refused), right: true },
   { title: "Waves", cell: ({ waves }) => count(waves.filter(({ size }) => size > 0).length), right: true },
   { title: "Start", cell: ({ startsAt }) => <Estimate at={startsAt} /> },
   {
     title: "Estimated end",
-    cell: ({ endsAt, stoppedBy }) => (stoppedBy === undefined ? <Estimate at={endsAt} /> : "The gate will stop it"),
+    cell: ({ endsAt, stoppedBy }) => (stoppedBy === undefined ? <Estimate at={endsAt} /> : "It will be stopped"),
   },
 ];
 

@@ -1,4 +1,6 @@
 /** Labels and summaries for a plan preview. */
+import { outcomeText, rolloutsText } from "../../../../src/client/outcome-text.ts";
+import { upperFirst } from "../../format/labels.ts";
 import { number, plural } from "../../format/counts.ts";
 import { shortCommit } from "./git-text.ts";
 import type { Plan } from "./reads-git.ts";
@@ -6,13 +8,7 @@ import type { Plan } from "./reads-git.ts";
 export type FleetPlan = Plan["fleets"][number];
 type SkippedHost = FleetPlan["refusedHosts"][number];
 
-export const OUTCOMES: Record<FleetPlan["outcome"], string> = {
-  rollout: "Starts a rollout",
-  supersedes: "Supersedes the active rollout",
-  waits: "Starts after the active rollout",
-  held: "Blocked",
-  nothing: "No rollout",
-};
+export const outcomeLabel = (it: FleetPlan): string => upperFirst(outcomeText(it));
 
 /** No host of the fleet changes, none is skipped, and there is no warning. */
 export const isUnaffected = (it: FleetPlan): boolean =>
@@ -29,12 +25,12 @@ export const offerable = ({ targets, refused }: FleetPlan): number => targets - 
 
 export function planSummary(plan: Plan): string {
   if (!plan.valid) return `${planName(plan)} would be rejected`;
-  const rollouts = plan.fleets.filter(({ targets }) => targets > 0);
-  if (rollouts.length === 0) return `${planName(plan)} would start no rollout`;
-  const hosts = rollouts.reduce((sum, it) => sum + offerable(it), 0);
-  const refused = rollouts.reduce((sum, it) => sum + it.refused, 0);
+  const rollouts = rolloutsText(plan.fleets);
+  if (rollouts === undefined) return `${planName(plan)} would start no rollout`;
+  const hosts = plan.fleets.reduce((sum, it) => sum + offerable(it), 0);
+  const refused = plan.fleets.reduce((sum, it) => sum + it.refused, 0);
   const others = refused === 0 ? "" : `; ${plural(refused, "more host")} cannot be updated now`;
-  return `${planName(plan)} would start ${plural(rollouts.length, "rollout")} for ${number(hosts)} of ${plural(plan.agents, "host")}${others}`;
+  return `${planName(plan)} would start ${rollouts} for ${number(hosts)} of ${plural(plan.agents, "host")}${others}`;
 }
 
 /** Returns text such as `12 upgrades, 3 configuration changes`. The counts include hosts that cannot be updated now. */

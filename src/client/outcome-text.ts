@@ -1,0 +1,26 @@
+/** Whether a plan starts rollouts, as myrctl and the web UI word it. */
+import { plural } from "../domain/plural.ts";
+import type { Schemas } from "./client.ts";
+
+type Fleet = Schemas["PlanPreview"]["fleets"][number];
+
+/** Servers up to 0.5.0 do not say it. */
+const starts = ({ outcome, targets, startsRollout = outcome === "rollout" || targets > 0 }: Fleet): boolean | null =>
+  startsRollout;
+
+export function outcomeText(it: Fleet): string {
+  if (it.outcome === "held") return "blocked";
+  if (it.outcome === "nothing") return "no rollout";
+  if (it.outcome === "rollout") return "starts a rollout";
+  const verb = starts(it) === null ? "may start a" : starts(it) === true ? "starts a" : "starts no";
+  return it.outcome === "supersedes"
+    ? `ends the active rollout and ${verb} new one`
+    : `${verb} rollout after the active one`;
+}
+
+/** Such as "1 rollout", or "up to 2 rollouts". Undefined if none can start. */
+export function rolloutsText(fleets: readonly Fleet[]): string | undefined {
+  const possible = fleets.map(starts).filter((it) => it !== false);
+  if (possible.length === 0) return undefined;
+  return `${possible.includes(null) ? "up to " : ""}${plural(possible.length, "rollout")}`;
+}
