@@ -22,6 +22,7 @@ const preview = (hosts: number): FleetPreview =>
     hostOf: () => undefined,
     held: null,
     revoked: null,
+    hasHostsInFlight: false,
     nowMs: MONDAY.toMillis(),
   });
 

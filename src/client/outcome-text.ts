@@ -2,7 +2,7 @@
 import { plural } from "../domain/plural.ts";
 import type { Schemas } from "./client.ts";
 
-type Fleet = Schemas["PlanPreview"]["fleets"][number];
+type Fleet = Pick<Schemas["PlanPreview"]["fleets"][number], "outcome" | "targets" | "startsRollout">;
 
 /** Servers up to 0.5.0 do not say it. */
 const starts = ({ outcome, targets, startsRollout = outcome === "rollout" || targets > 0 }: Fleet): boolean | null =>

@@ -37,7 +37,9 @@ describe.skipIf(cannotBoot).concurrent("a host's diagnostics", () => {
       unresolvedReferences: [{ reference: "${env:TENANT}", count: 1, hosts: [{ hostName: host.name }] }],
     };
     const files = Object.entries(filesOf(host.name, change)).map(([path, content]) => ({ path, content }));
-    expect(await api("/gitops/preview", "POST", { files })).toMatchObject({ fleets: [{ ...listed, gate: { verdict: "fail" }, stoppedBy: host.name }] });
+    expect(await api("/gitops/preview", "POST", { files })).toMatchObject({
+      fleets: [{ ...listed, gate: { verdict: "fail" }, stoppedBy: host.name }],
+    });
     const n = await fleet.startRollout(change);
     await until(
       "the approval is due",

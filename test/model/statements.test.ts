@@ -37,7 +37,15 @@ test.each<[string, () => Promise<unknown>, number, boolean | null]>([
   ["a revert after a failed start", crash, GOOD, false],
   ["a revert after an abort", () => lose().then(() => world.control("abort")), GOOD, false],
   ["a revert of a changed canary", () => change({}), GOOD, true],
-  ["a revert after a rollback", () => change({}).then(() => world.control("rollback")).then(() => pass(4)), GOOD, false],
+  [
+    "a revert after a rollback",
+    () =>
+      change({})
+        .then(() => world.control("rollback"))
+        .then(() => pass(4)),
+    GOOD,
+    false,
+  ],
   ["a revert before the canary has answered", () => change({ behavior: "slow" }, 0), GOOD, null],
 ])("plan knows whether %s starts a rollout", async (_, prepare, batch, startsRollout) => {
   await prepare();

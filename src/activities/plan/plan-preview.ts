@@ -188,7 +188,12 @@ function withStop(preview: PreviewedFleet, leader: PreviewedFleet | undefined): 
   return stoppedBy === undefined ? preview : { ...preview, stoppedBy };
 }
 
-async function withUnresolved(tx: Db, preview: PreviewedFleet, threshold: Threshold, configs: Configs): Promise<PreviewedFleet> {
+async function withUnresolved(
+  tx: Db,
+  preview: PreviewedFleet,
+  threshold: Threshold,
+  configs: Configs,
+): Promise<PreviewedFleet> {
   if (preview.isRevert === true) return preview; // reverts are not checked
   const unresolvedReferences = await readUnresolved(tx, preview.targets, configs);
   if (unresolvedReferences.length === 0) return preview;

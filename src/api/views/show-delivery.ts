@@ -51,10 +51,11 @@ export async function showFlowHistory(
   const minutes = stepMinutes(Math.min(hours, (nowMs - (periods[0]?.atMs ?? 0)) / HOUR_MS));
   // The latest minutes are still incomplete, so the chart must not show them as a gap.
   const untilMs = nowMs - 2 * SETTLED_AFTER_MS;
-  const { timesMs, signals } = chartOf(periods, watched.get(fleet)?.streams ?? [], { minutes, untilMs });
+  const { timesMs, incomplete, signals } = chartOf(periods, watched.get(fleet)?.streams ?? [], { minutes, untilMs });
   return {
     stepSeconds: 60 * minutes,
     times: timesMs.map(timeOf),
+    incomplete,
     signals,
     rollouts: markers.map((it) => ({ ...it, at: it.at.toISOString() })),
   };

@@ -162,10 +162,7 @@ export function fleetFields(it: Fleet): Field[] {
     ],
     ["Policy", hasTargets ? it.policy : null],
     ["Blocked", blocked],
-    [
-      "Waits for",
-      (it.stoppedBy ?? it.fleet) === it.fleet ? null : `fleet ${it.stoppedBy}, where the change will stop`,
-    ],
+    ["Waits for", (it.stoppedBy ?? it.fleet) === it.fleet ? null : `fleet ${it.stoppedBy}, where the change will stop`],
     ["Start", hasTimes ? whenOf(it.startsAt) : null],
     ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
     ["Window", hasTimes ? windowLines(it) : null],

@@ -114,6 +114,16 @@ export const fleet = z.object({
   lostHosts: lostHosts
     .exactOptional()
     .describe("Present if hosts have left in the last 24 hours, or in the last 7 days while the fleet has none."),
+  status: z
+    .object({
+      state: z
+        .string()
+        .describe("`ok`, `warning`, `error`, `unhealthy`, `offline`, `held`, `none`, or a rollout's state."),
+      label: z.string(),
+      detail: z.string(),
+    })
+    .exactOptional()
+    .describe("How far the hosts are from their desired state. `GET /status` lists the problems. Absent up to 0.5.0."),
   pausedCatchUp: z
     .object({ reason: z.string() })
     .exactOptional()

@@ -88,6 +88,7 @@ export const fleetFlowGraphs = z.object({
     .array(flowGraph.extend({ runs: z.enum(["desired", "other"]) }))
     .describe("The hosts with their desired configuration, and the others. Worst first, then largest."),
   rates: flowRates.describe("The sums over all groups."),
+  isIncomplete: z.boolean().describe("Reports of some hosts are missing, so `rates` may be too low."),
 });
 
 export const hostFlowGraph = z.object({ graph: flowGraph.nullable().describe("Null if the agent is no collector.") });

@@ -132,7 +132,9 @@ export const fleetPreview = z.object({
     ),
   gate: gatePrediction
     .exactOptional()
-    .describe("What the data flow gate will do at the present traffic. Absent if no gate applies and no host is known to fail."),
+    .describe(
+      "What the data flow gate will do at the present traffic. Absent if no gate applies and no host is known to fail.",
+    ),
   stoppedBy: z
     .string()
     .exactOptional()

@@ -17,6 +17,9 @@ test.each([
 ])("a variable is missing on %s", (_, names, gate, verdict, stoppedBy) => {
   const hosts = names.map((host) => ({ host, hostName: host }));
   const unresolved = [{ reference: "${env:TENANT}", count: hosts.length, hosts }];
-  const it = predictFailure({ fleet: "f", waves, ...(gate && { gate }) }, unresolved, { wave: shareOf(1), rollout: null });
+  const it = predictFailure({ fleet: "f", waves, ...(gate && { gate }) }, unresolved, {
+    wave: shareOf(1),
+    rollout: null,
+  });
   expect([it.gate?.verdict, it.stoppedBy]).toEqual([verdict, stoppedBy]);
 });

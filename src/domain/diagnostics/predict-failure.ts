@@ -23,7 +23,9 @@ export function predictFailure(
   const rollout = tallyOf(waves.flatMap(({ hosts }) => hosts));
   // Only the first hosts of a reference are listed.
   rollout.failures = Math.max(rollout.failures, ...unresolved.map(({ count }) => count));
-  const stops = tallies.some((wave) => wave.failures === wave.size || evaluateThreshold(threshold, { wave, rollout }).broken);
+  const stops = tallies.some(
+    (wave) => wave.failures === wave.size || evaluateThreshold(threshold, { wave, rollout }).broken,
+  );
   const causes = unresolved.map(({ reference, count }) => `${plural(count, "host")} cannot resolve ${reference}`);
   return { gate: { verdict: "fail", reason: shortList(causes), declarations: [] }, ...(stops && { stoppedBy: fleet }) };
 }

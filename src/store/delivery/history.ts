@@ -12,13 +12,14 @@ import { jsonb } from "../jsonb.ts";
 
 /** The driver parses JSON several times faster than arrays. */
 const COLUMNS = `${msOf("at")} as "atMs", minutes, seconds, to_json(series) as series, to_json(items) as items,
-  to_json(failed) as failed`;
+  to_json(failed) as failed, missing_seconds as "missingSeconds"`;
 
 export async function insertPeriods(db: Db, periods: readonly (Period & { fleet: string })[]): Promise<void> {
   await db.query(
-    `insert into flow_history (fleet, at, minutes, seconds, series, items, failed)
-     select fleet, to_timestamp("atMs" / 1000), minutes, seconds, series, items, failed from jsonb_to_recordset($1)
-       as p(fleet text, "atMs" float8, minutes smallint, seconds real, series int[], items real[], failed real[])
+    `insert into flow_history (fleet, at, minutes, seconds, series, items, failed, missing_seconds)
+     select fleet, to_timestamp("atMs" / 1000), minutes, seconds, series, items, failed, coalesce("missingSeconds", 0)
+       from jsonb_to_recordset($1)
+       as p(fleet text, "atMs" float8, minutes smallint, seconds real, series int[], items real[], failed real[], "missingSeconds" real)
      on conflict do nothing`,
     [jsonb(periods)],
   );

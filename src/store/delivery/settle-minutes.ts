@@ -13,6 +13,7 @@ import { appendEvent } from "../events.ts";
 import { jsonb } from "../jsonb.ts";
 import { noteIncident, noteIncidentEnd } from "../notify/notify-delivery.ts";
 import { insertPeriods } from "./history.ts";
+import { readLifetimes } from "./lifetimes.ts";
 import { retireRemoved, traceLosses } from "./loss-causes.ts";
 import { partialLosses, type LostHosts } from "../../domain/data-flow/delivery/lost-hosts.ts";
 import { readLostHosts } from "./lost-hosts.ts";
@@ -47,15 +48,10 @@ export function settleMinutes(pool: Pool, now: Date): Promise<void> {
   return transaction(pool, async (tx) => {
     const due = (await tryLock(tx)) ? await takeDue(tx, now) : [];
     if (due.length === 0) return;
-    const stored = await readWatched(
-      tx,
-      due.map(({ fleet }) => fleet),
-    );
-    const lost = await readLostHosts(
-      tx,
-      due.map(({ fleet }) => fleet),
-      now,
-    );
+    const fleets = due.map(({ fleet }) => fleet);
+    const stored = await readWatched(tx, fleets);
+    const lost = await readLostHosts(tx, fleets, now);
+    const lifetimes = await readLifetimes(tx, fleets, due[0]?.minuteMs ?? 0);
     const changed = new Map<string, Watched>();
     const periods: (Period & { fleet: string })[] = [];
     for (const sums of due) {
@@ -65,7 +61,7 @@ export function settleMinutes(pool: Pool, now: Date): Promise<void> {
       if (minuteMs <= before.minuteMs && before.minuteMs < now.getTime()) continue;
       const after = await settle(tx, before, sums, lost.get(fleet) ?? [], now);
       changed.set(fleet, after);
-      periods.push({ ...periodOf(sums, after.streams), fleet });
+      periods.push({ ...periodOf(sums, after.streams, lifetimes.get(fleet)), fleet });
     }
     await writeWatched(tx, [...changed.values()]);
     await insertPeriods(tx, periods);

@@ -115,7 +115,7 @@ export async function drawFleet(
   live: Live,
   fleet: string,
   hosts: readonly GraphHost[],
-): Promise<Omit<FleetFlowGraphs, "rates">> {
+): Promise<Omit<FleetFlowGraphs, "rates" | "isIncomplete">> {
   const groups: FleetFlowGraphs["groups"] = [];
   for (const [runs, members] of Map.groupBy(hosts, (it) => (it.isDesired ? "desired" : "other"))) {
     const graph = await drawHosts(live, members);

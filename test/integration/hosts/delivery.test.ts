@@ -58,6 +58,38 @@ async function addHost(fleet: string, name = fleet): Promise<string> {
   return uid;
 }
 
+it("marks the minutes in which a report or a pod's end is missing, and not a real dip", async () => {
+  const [stays, old, heir] = [await addHost("pods", "p1"), await addHost("pods", "p2"), await addHost("pods", "p3")];
+  let atMs = minutesAgo(8);
+  const join = (uids: string[]) =>
+    pool.query("update agents set first_seen_at = $2 where uid = any($1)", [uids, new Date(atMs)]);
+  const minute = async (hosts: string[], report = GOOD) => {
+    atMs = await feedMinutes(pool, atMs, 1, Object.fromEntries(hosts.map((host) => [host, report])));
+  };
+  await join([stays, old]);
+  await minute([stays, old]);
+  await minute([stays]);
+  await minute([stays, old]);
+  await pool.query(
+    `with d as (insert into departures (host, at) values ($1, $2))
+     update agents set connected = false, changed_at = $2 where uid = $1`,
+    [old, new Date(atMs + 40_000)],
+  );
+  await join([heir]);
+  await minute([stays, heir], minuteReport(40, { a: 40 }));
+  await minute([stays, heir]);
+  await minute([stays, heir], IDLE);
+  await minute([stays, heir]);
+  expect(await historyOf("pods", 1)).toMatchObject({
+    signals: [{ received: [2, 1, 2, 1.333, 2, 0, 2] }],
+    incomplete: [false, true, false, true, false, false, false],
+  });
+  await minute([stays, heir]);
+  expect(await get("/fleets/pods/flow-graph")).toMatchObject({ isIncomplete: false });
+  await addHost("pods", "p4");
+  expect(await get("/fleets/pods/flow-graph")).toMatchObject({ isIncomplete: true });
+});
+
 it("notifies once of a loss that began with a rollout, across a crash, and once of its end", async () => {
   const hosts = [await addHost("lost", "lost-1"), await addHost("lost", "lost-2")];
   const all = (report: typeof GOOD) => Object.fromEntries(hosts.map((host) => [host, report]));

@@ -137,7 +137,9 @@ export class Release {
   /** The signals for whose loss the gate has reverted pods. */
   async lostSignals({ n }: Rollout): Promise<(string | null | undefined)[]> {
     const { items } = await this.world.site.api<{ items: Target[] }>(`/rollouts/${this.name}/${n}/targets`);
-    return items.flatMap(({ dataFlow }) => (dataFlow?.state === "regressed" ? [dataFlow.findings?.[0]?.site.signal] : []));
+    return items.flatMap(({ dataFlow }) =>
+      dataFlow?.state === "regressed" ? [dataFlow.findings?.[0]?.site.signal] : [],
+    );
   }
 
   async rollOut(edits: Edits): Promise<Rollout> {

@@ -47,6 +47,4 @@ export function labelOf(id: string): string {
 /** Server messages start in lower case, because they also appear inside sentences. */
 export const upperFirst = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** Only a plain first word changes: commands and names such as `otlp/backend` keep their case. */
-export const capitalize = (text: string): string =>
-  /^(?!myrctl )[a-z]+(?:[ ;,]|$)/.test(text) ? text.charAt(0).toUpperCase() + text.slice(1) : text;
+export { capitalizePlain as capitalize } from "../../../src/domain/text/sentence.ts";

@@ -2,9 +2,20 @@
  * The icon and tone of every state. A new state in the API does not compile until it is listed here. An older page
  * shows a state that it does not know with a question mark.
  */
-import type { Agent, Phase, ReplicationHealth, RolloutState, WaveState } from "../api/api-types.ts";
+import type { Agent, OpenProblem, Phase, ReplicationHealth, RolloutState, WaveState } from "../api/api-types.ts";
 
-export type Shape = "check" | "play" | "clock" | "bang" | "square" | "cross" | "undo" | "ring" | "dash" | "unknown";
+export type Shape =
+  | "check"
+  | "play"
+  | "clock"
+  | "bang"
+  | "triangle"
+  | "square"
+  | "cross"
+  | "undo"
+  | "ring"
+  | "dash"
+  | "unknown";
 export type Tone = "ok" | "run" | "wait" | "act" | "fail" | "undo" | "idle";
 export type Status = { shape: Shape; tone: Tone };
 /** States as the API spells them. */
@@ -114,3 +125,11 @@ const STATUS: Record<Known, Status> = {
 
 export const statusOf = (state: string): Status =>
   Object.hasOwn(STATUS, state) ? STATUS[state as Known] : { shape: "unknown", tone: "idle" };
+
+/** Each has its own shape, so that color is not the only signal. */
+export const SEVERITY_LOOKS: Record<OpenProblem["severity"], Status> = {
+  critical: FAIL,
+  error: { shape: "bang", tone: "fail" },
+  waiting: { shape: "clock", tone: "run" },
+  warning: { shape: "triangle", tone: "wait" },
+};

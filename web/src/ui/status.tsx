@@ -1,7 +1,7 @@
 /** A state as an icon and a label. The color only repeats them. */
 import type { ReactElement } from "react";
 import { labelOf } from "../format/labels.ts";
-import { statusOf, type Shape } from "../format/status.ts";
+import { statusOf, type Shape, type Status } from "../format/status.ts";
 import css from "./styles/status.module.css";
 
 /** SVG shapes for a 16×16 view box, drawn in the current text color. */
@@ -25,6 +25,12 @@ const SHAPES: Record<Shape, ReactElement> = {
       <path d="M8 4v4.6M8 11.2v.6" className={css.inner} />
     </>
   ),
+  triangle: (
+    <>
+      <path d="M8 .8l7.8 14H.2z" fill="currentColor" />
+      <path d="M8 6v3.4M8 12v.4" className={css.inner} />
+    </>
+  ),
   square: <rect x="2" y="2" width="12" height="12" rx="1" fill="currentColor" />,
   cross: (
     <>
@@ -45,8 +51,16 @@ export const StatusIcon = ({ shape }: { shape: Shape }) => (
 );
 
 /** `label` replaces the state's standard label. */
-export function Badge({ state, label = labelOf(state) }: { state: string; label?: string }) {
-  const { shape, tone } = statusOf(state);
+export function Badge({
+  state,
+  label = labelOf(state),
+  look = statusOf(state),
+}: {
+  state: string;
+  label?: string;
+  look?: Status;
+}) {
+  const { shape, tone } = look;
   return (
     <span className={css.badge} data-tone={tone}>
       <StatusIcon shape={shape} />

@@ -12,14 +12,19 @@ type Props = Pick<ChartData, "times" | "series"> & Partial<ChartData> & { label:
 
 export function TimeChart(props: Props) {
   const { label, times, series, format, stacked = false, stepped = false, markers = [], height = 180 } = props;
+  const { incomplete = [] } = props;
   const zone = useZone();
-  const { host, hovered, hasFailed } = usePlot({ times, series, stacked, stepped, markers, height }, format);
+  const { host, hovered, hasFailed } = usePlot(
+    { times, series, stacked, stepped, markers, incomplete, height },
+    format,
+  );
   const timeText = (at: number | undefined): string => (at === undefined ? "" : absolute(at, serverNow(), zone, true));
   if (times.length === 0) return <p className="none">{label}: no data yet.</p>;
   const description = [
     `${label}, ${timeText(times[0])} to ${timeText(times.at(-1))}`,
     ...series.map((it) => describeSeries(it, format)),
     ...markers.map((it) => `${it.label} at ${timeText(it.at)}`),
+    ...(incomplete.includes(true) ? ["Some periods are incomplete"] : []),
   ].join(". ");
   const index = hovered ?? times.length - 1;
   const colors = colorsOf(series);
@@ -40,7 +45,11 @@ export function TimeChart(props: Props) {
                 strokeDasharray={stacked ? "" : dashOf(position).join(" ")}
               />
             </svg>
-            <span>{name}</span> <b>{valueText(values[index], format)}</b>
+            <span>{name}</span>{" "}
+            <b>
+              {incomplete[index] === true && values[index] !== null && "at least "}
+              {valueText(values[index], format)}
+            </b>
           </li>
         ))}
         <li className={css.moment}>at {timeText(times[index])}</li>

@@ -2,6 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { BROKEN_ADVICE, brokenText, type BrokenFleet } from "../../../domain/explain/explain-broken-fleet.ts";
+import { statusOfFleet } from "../../../domain/explain/fleet-status.ts";
 import { gapText } from "../../../domain/explain/explain-gap.ts";
 import { failure } from "../../../domain/errors.ts";
 import { countStarting, startingIn } from "../../../domain/first-install/starting.ts";
@@ -186,7 +187,8 @@ function fleetViews(facts: Facts): z.output<typeof schemas.fleets> {
         git.find((fleet) => fleet.name === name),
         facts,
       ),
-    );
+    )
+    .map((it) => ({ ...it, status: statusOfFleet(it) }));
   // Without an applied commit there is nothing to plan, so no host counts as unplanned.
   const unplanned = facts.snapshot === undefined ? 0 : sum(facts.hosts, "unplanned");
   return {

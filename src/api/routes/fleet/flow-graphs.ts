@@ -7,6 +7,8 @@ import { problems } from "../../../domain/api-schemas/problem.ts";
 import { rolloutParams } from "../../../domain/api-schemas/rollout.ts";
 import { failure } from "../../../domain/errors.ts";
 import { currentSample, readHostFlow } from "../../../store/data-flow/flow-views.ts";
+import { lacksHosts } from "../../../domain/data-flow/delivery/coverage.ts";
+import { readLifetimes } from "../../../store/delivery/lifetimes.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readComponentOrigin } from "../../../store/flow-graph/component-origin.ts";
 import { readGraphHosts } from "../../../store/flow-graph/graph-hosts.ts";
@@ -91,9 +93,14 @@ const partRoutes =
 async function showFleet(pool: Pool, fleet: string): Promise<schemas.FleetFlowGraphs> {
   const [hosts, live] = await Promise.all([readGraphHosts(pool, { fleets: [fleet] }), readLive(pool, [fleet])]);
   if (hosts.length === 0) await mustExist(pool, fleet);
+  const samples = hosts.flatMap((it) => currentSample(it) ?? []);
+  // The oldest of the latest windows began at this time.
+  const sinceMs = samples.reduce((ms, it) => Math.min(ms, it.atMs - it.windowMs), samples[0]?.atMs ?? 0);
+  const lifetimes = (await readLifetimes(pool, [fleet], sinceMs)).get(fleet) ?? [];
   return {
     ...(await drawFleet(live, fleet, hosts)),
-    rates: showRates(hosts.flatMap((it) => currentSample(it) ?? [])).rates,
+    rates: showRates(samples).rates,
+    isIncomplete: lacksHosts(samples.length, lifetimes, sinceMs),
   };
 }
 

@@ -41,7 +41,10 @@ export function explanationText(it: Explanation, fit?: Fit, all: readonly Proble
   const isAdvised = isSaid || problems.some(({ rollout }) => rollout !== null);
   const says = isSaid ? "" : sentenceBeside(it, problems);
   const said = [says, ...problems.flatMap(({ evidence }) => evidence)].join("\n");
-  const details = fields(it.because.map((one) => detailField(one, said)), "  ");
+  const details = fields(
+    it.because.map((one) => detailField(one, said)),
+    "  ",
+  );
   return sections(
     problemsText(problems, fit),
     plain(says),
@@ -59,7 +62,9 @@ function sentenceBeside({ uid, says, verdict, update }: Explanation, problems: r
   const { outcome } = update;
   const own = problems.find(({ rollout }) => rollout !== null && `${rollout.fleet}/${rollout.n}` === outcome?.rollout);
   if (outcome === undefined || own === undefined) return update.says;
-  return verdict === "paused" ? outcome.says : `${outcome.says}. For its attempts, run: myrctl rollouts target ${outcome.rollout} ${uid}`;
+  return verdict === "paused"
+    ? outcome.says
+    : `${outcome.says}. For its attempts, run: myrctl rollouts targets ${outcome.rollout} ${uid}`;
 }
 
 /** Most statements have the form `Label: value`. A reason that repeats the statement or `said` is left out. */

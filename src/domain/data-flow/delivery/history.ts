@@ -1,5 +1,6 @@
 /** A fleet's throughput history and its chart. Older data is merged into longer periods. */
 import { SIGNALS, type Signal } from "../summary.ts";
+import { isIncomplete, missingShare, type Lifetime } from "./coverage.ts";
 import { keyOf, MINUTE_MS, startOf, type MinuteSums } from "./minute-sums.ts";
 import { otherSeries, receivedSeries, signalOfSeries, type Stream } from "./watch-streams.ts";
 
@@ -14,19 +15,20 @@ export const RESOLUTIONS = [
 export const HISTORY_HOURS = RESOLUTIONS[2].hours;
 
 /**
- * `seconds` is the part of the period that is covered by reports. The arrays are parallel, and leave out series without
- * data.
+ * `seconds` is the part of the period that is covered by reports, of which an average host lacks `missingSeconds`. The
+ * arrays are parallel, and leave out series without data.
  */
-export type Period = { atMs: number; minutes: number; seconds: number } & Record<
+export type Period = { atMs: number; minutes: number; seconds: number; missingSeconds?: number } & Record<
   "series" | "items" | "failed",
   number[]
 >;
 
-export function periodOf({ minuteMs, fromMs, toMs, streams: sums }: MinuteSums, streams: readonly Stream[]): Period {
+export function periodOf(minute: MinuteSums, streams: readonly Stream[], lifetimes: readonly Lifetime[] = []): Period {
+  const { minuteMs, fromMs, toMs, streams: sums } = minute;
   const numbers = new Map(streams.map((it) => [keyOf(it), it.series]));
   const period = { atMs: minuteMs, minutes: 1, seconds: (toMs - fromMs) / 1_000, series: [], items: [], failed: [] };
   for (const it of sums) addTo(period, numbers.get(keyOf(it)) ?? otherSeries(it.signal), it.items, it.failed);
-  return period;
+  return { ...period, missingSeconds: period.seconds * missingShare(minute, lifetimes) };
 }
 
 function addTo(period: Period, series: number, items: number, failed: number): void {
@@ -40,9 +42,10 @@ function addTo(period: Period, series: number, items: number, failed: number): v
 export function mergePeriods(periods: readonly Period[], minutes: number): Period[] {
   const groups = Map.groupBy(periods, ({ atMs }) => startOf(atMs, minutes * MINUTE_MS));
   return Array.from(groups, ([atMs, group]) => {
-    const merged = { atMs, minutes, seconds: 0, series: [], items: [], failed: [] };
-    for (const { seconds, series, items, failed } of group) {
+    const merged = { atMs, minutes, seconds: 0, missingSeconds: 0, series: [], items: [], failed: [] };
+    for (const { seconds, missingSeconds = 0, series, items, failed } of group) {
       merged.seconds += seconds;
+      merged.missingSeconds += missingSeconds;
       for (const [i, number] of series.entries()) addTo(merged, number, items[i] ?? 0, failed[i] ?? 0);
     }
     return merged;
@@ -70,7 +73,7 @@ export function chartOf(
   stored: readonly Period[],
   streams: readonly Pick<Stream, "series" | "exporter">[],
   { minutes, untilMs }: { minutes: number; untilMs: number },
-): { timesMs: number[]; signals: SignalChart[] } {
+): { timesMs: number[]; incomplete: boolean[]; signals: SignalChart[] } {
   const periods = new Map(mergePeriods(stored, minutes).map((it) => [it.atMs, it]));
   const [stepMs, starts] = [minutes * MINUTE_MS, [...periods.keys()]];
   const timesMs: number[] = [];
@@ -102,7 +105,11 @@ export function chartOf(
       ? []
       : [{ signal, received, exporters: lines.toSorted((a, b) => Number(a.id === null) - Number(b.id === null)) }];
   });
-  return { timesMs, signals };
+  const incomplete = timesMs.map((atMs) => {
+    const { missingSeconds = 0, seconds = 0 } = periods.get(atMs) ?? {};
+    return isIncomplete(missingSeconds, seconds);
+  });
+  return { timesMs, incomplete, signals };
 }
 
 /** Accepted items per second, over all signals. Undefined without a period. */

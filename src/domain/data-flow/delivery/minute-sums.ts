@@ -18,8 +18,15 @@ export const keyOf = ({ signal, exporter }: StreamName): string =>
 
 /** `items`: accepted or sent. `failed`: refused or failed. The times are sums over hosts. */
 export type StreamSums = StreamName & { items: number; failed: number; deliveringMs: number; stalledMs: number };
-/** `fromMs` to `toMs` is the part of the minute that is covered by reports. */
-export type MinuteSums = { fleet: string; minuteMs: number; fromMs: number; toMs: number; streams: StreamSums[] };
+/** `fromMs` to `toMs` is the part of the minute that is covered by reports. `hostMs` is the sum of each host's part, which 0.5.0 lacks. */
+export type MinuteSums = {
+  fleet: string;
+  minuteMs: number;
+  fromMs: number;
+  toMs: number;
+  hostMs?: number;
+  streams: StreamSums[];
+};
 
 /**
  * `active` has the time of each stream's latest traffic on the host, in epoch seconds. Needed only if an exporter sent
@@ -63,7 +70,7 @@ const MAX_STREAMS = { report: 30, minute: 100 };
 const RECENT_DELIVERY_MS = 0.9 * FLOW_TIMING.restEveryMs;
 
 /** `index` uses nested maps, which avoids building a string key for each stream of every report. */
-type OpenMinute = MinuteSums & { index: Record<Signal, Map<string | null, StreamSums>> };
+type OpenMinute = Required<MinuteSums> & { index: Record<Signal, Map<string | null, StreamSums>> };
 
 export class MinuteTotals {
   private readonly minutes = new Map<number, Map<string, OpenMinute>>();
@@ -74,15 +81,16 @@ export class MinuteTotals {
     const [streams, startMs] = [streamsOf(it), atMs - (it.forMs ?? windowMs)];
     for (let minuteMs = startOf(startMs, MINUTE_MS); minuteMs < atMs; minuteMs += MINUTE_MS) {
       const [fromMs, toMs] = [Math.max(minuteMs, startMs), Math.min(minuteMs + MINUTE_MS, atMs)];
-      this.add({ fleet: it.fleet, minuteMs, fromMs, toMs, streams }, (toMs - fromMs) / windowMs);
+      this.add({ fleet: it.fleet, minuteMs, fromMs, toMs, hostMs: toMs - fromMs, streams }, (toMs - fromMs) / windowMs);
     }
   }
 
   add(added: MinuteSums, share = 1): void {
-    const { fromMs, toMs, streams } = added;
+    const { fromMs, toMs, hostMs = 0, streams } = added;
     const minute = this.open(added);
     minute.fromMs = Math.min(minute.fromMs, fromMs);
     minute.toMs = Math.max(minute.toMs, toMs);
+    minute.hostMs += hostMs;
     for (const stream of streams) {
       const sums = sumsOf(minute, stream);
       sums.items += share * stream.items;
@@ -96,7 +104,7 @@ export class MinuteTotals {
   list(): MinuteSums[] {
     return [...this.minutes.values()]
       .flatMap((fleets) => [...fleets.values()])
-      .map(({ fleet, minuteMs, fromMs, toMs, streams }) => ({ fleet, minuteMs, fromMs, toMs, streams }))
+      .map(({ index: _index, ...sums }) => sums)
       .toSorted((a, b) => a.minuteMs - b.minuteMs);
   }
 
@@ -105,7 +113,7 @@ export class MinuteTotals {
     const known = fleets.get(fleet);
     if (known !== undefined) return known;
     const index: OpenMinute["index"] = { traces: new Map(), metrics: new Map(), logs: new Map() };
-    const minute = { fleet, minuteMs, fromMs, toMs, streams: [], index };
+    const minute = { fleet, minuteMs, fromMs, toMs, hostMs: 0, streams: [], index };
     this.minutes.set(minuteMs, fleets.set(fleet, minute));
     return minute;
   }

@@ -82,8 +82,7 @@ type Counted = Record<"counted" | "checked", number> & { findings?: readonly Gat
 
 /** Services are counted in front of the exporters. */
 const BEHIND_COUNTS: GateFinding["rule"][] = ["export_fails", "queue_grows", "next_fleet_fails", "blind_exporter"];
-const isBehindCounts = (it: GateFinding): boolean =>
-  isStop(it) && BEHIND_COUNTS.includes(it.rule);
+const isBehindCounts = (it: GateFinding): boolean => isStop(it) && BEHIND_COUNTS.includes(it.rule);
 
 /** `counted`: the hosts that the rows cover, of all that were `checked`. `lost` can be from an earlier rollout of the change. */
 export function describeImpact(

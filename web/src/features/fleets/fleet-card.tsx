@@ -1,26 +1,25 @@
 /** One fleet on the overview. It makes no request, and must not import a chart or graph library. */
-import { useFleetFlow } from "../flow/flow-queries.ts";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";
 import { plural } from "../../format/counts.ts";
 import { Card } from "../../ui/card.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { FleetBadge } from "./fleet-badge.tsx";
 import { RolloutProgress } from "../rollouts/rollout-progress.tsx";
 import { FlowSummary, HealthBar, VersionBar } from "./fleet-bars.tsx";
 import { fleetPath } from "./fleet-links.ts";
 import { activeRollout, fleetStatus } from "./fleet-status.ts";
 import { RolloutLink } from "./rollout-link.tsx";
 import css from "./fleet-card.module.css";
-import { useProblems } from "../problems/read-status.ts";
+import { useWorstProblem } from "../problems/read-status.ts";
 
 export function FleetCard({ fleet }: { fleet: Fleet }) {
   const { name, agents, wants } = fleet;
-  const { state, label, detail } = fleetStatus(fleet, useFleetFlow(fleet.name).flow?.answer);
-  const isListed = useProblems().some(({ fleets }) => fleets.includes(name));
+  const { state, detail } = fleetStatus(fleet);
+  const isListed = useWorstProblem(name) !== undefined;
   const rollout = activeRollout(fleet);
   return (
-    <Card title={<Link to={fleetPath(name)}>{name}</Link>} aside={<Badge state={state} label={label} />}>
+    <Card title={<Link to={fleetPath(name)}>{name}</Link>} aside={<FleetBadge fleet={fleet} />}>
       <div className={css.body}>
         <p className="muted break">
           {agents > 0 && `${plural(agents, "host")} · `}

@@ -16,7 +16,7 @@ import { Badge } from "../../ui/status.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
 import { Since } from "../../ui/time.tsx";
 import { AddHostButton } from "../enroll/add-host.tsx";
-import { readFleetGraphs } from "../flow/flow-queries.ts";
+import { labelOf } from "../../format/labels.ts";
 import { Commit } from "../git/commit.tsx";
 import { FileLink } from "../git/file-link.tsx";
 import { RolloutActions } from "../rollouts/rollout-actions.tsx";
@@ -27,7 +27,7 @@ import { FleetOverview } from "./fleet-overview.tsx";
 import { readFleet } from "./fleet-queries.ts";
 import { FleetRender } from "./fleet-render.tsx";
 import { FleetRollback } from "./fleet-rollback.tsx";
-import { activeRollout, fleetStatus, sentence, statusOfHosts } from "./fleet-status.ts";
+import { activeRollout, fleetStatus, sentence } from "./fleet-status.ts";
 import { FleetVersion } from "./fleet-version.tsx";
 import { RolloutLink } from "./rollout-link.tsx";
 import css from "./fleet-page.module.css";
@@ -56,18 +56,20 @@ const PANELS: Record<Tab, (fleet: Fleet) => ReactNode> = {
 export function FleetView() {
   const { name = "", tab = "" } = useParams();
   const query = useQuery(readFleet(name));
-  const graphs = useQuery(readFleetGraphs(name));
-  const flow = graphs.error === null ? graphs.data?.answer : undefined;
   const problems = useProblems({ fleet: name });
   if (!isTab(tab)) return <NotFound />;
   const isMissing = query.error !== null && [400, 404].includes(problemOf(query.error).status);
-  const status = isMissing ? undefined : query.data && fleetStatus(query.data, flow);
+  const status = isMissing ? undefined : query.data && fleetStatus(query.data);
   return (
     <>
       <PageHead
         crumbs={[{ to: "/fleets", name: "Fleets" }]}
         name={name}
-        tab={status === undefined ? name : `${name}: ${status.label}`}
+        tab={
+          status === undefined
+            ? name
+            : `${name}: ${problems[0] === undefined ? status.label : labelOf(problems[0].severity)}`
+        }
         actions={
           status !== undefined && (
             <>
@@ -149,7 +151,7 @@ function DesiredState({ fleet }: { fleet: Fleet }) {
 function Activity({ fleet, problems }: { fleet: Fleet; problems: readonly OpenProblem[] }) {
   const rollout = activeRollout(fleet);
   if (rollout === null) {
-    const { state, label, detail } = statusOfHosts(fleet);
+    const { state, label, detail } = fleetStatus(fleet);
     if (problems.length > 0 || state === "ok" || state === "none") return null;
     return (
       <Callout tone={statusOf(state).tone} title={label}>

@@ -1,5 +1,5 @@
 /** All fleets, and the collectors that belong to none. */
-import { useFleetFlow } from "../flow/flow-queries.ts";
+import { useWorstProblem } from "../problems/read-status.ts";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";
@@ -10,7 +10,7 @@ import { DataTable, type Column } from "../../ui/data-table.tsx";
 import { Empty } from "../../ui/empty.tsx";
 import { PageHead } from "../../ui/page-head.tsx";
 import { AsOf, Read } from "../../ui/read.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { FleetBadge } from "./fleet-badge.tsx";
 import { FlowSummary, HealthBar, VersionBar } from "./fleet-bars.tsx";
 import { agentsLink, fleetPath } from "./fleet-links.ts";
 import { readFleetCards } from "./fleet-queries.ts";
@@ -54,19 +54,21 @@ export function Fleets() {
 const hostsOf = (fleets: readonly Fleet[]): number => fleets.reduce((sum, { agents }) => sum + agents, 0);
 
 function Status({ fleet }: { fleet: Fleet }) {
-  const { state, label, detail } = fleetStatus(fleet, useFleetFlow(fleet.name).flow?.answer);
-  const rollout = activeRollout(fleet);
+  const { state, detail } = fleetStatus(fleet);
+  const problem = useWorstProblem(fleet.name);
+  const rollout =
+    problem === undefined ? activeRollout(fleet) : problem.rollout?.fleet === fleet.name ? problem.rollout : null;
   return (
     <>
-      <Badge state={state} label={label} />
-      {state !== "ok" && (
+      <FleetBadge fleet={fleet} />
+      {(state !== "ok" || problem !== undefined) && (
         <p className={`muted break ${css.detail}`}>
           {rollout !== null && (
             <>
               <RolloutLink fleet={fleet.name} n={rollout.n} />:{" "}
             </>
           )}
-          {detail}
+          {problem?.headline ?? detail}
         </p>
       )}
     </>

@@ -5,9 +5,8 @@ import type { Fleet } from "../../api/api-types.ts";
 import { readFleets } from "../../api/reads.ts";
 import { span } from "../../format/time.ts";
 import { Card } from "../../ui/card.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { FleetBadge } from "./fleet-badge.tsx";
 import { fleetPath } from "./fleet-links.ts";
-import { fleetStatus } from "./fleet-status.ts";
 import css from "./fleet-page.module.css";
 
 export function PromotionChain({ fleet }: { fleet: Fleet }) {
@@ -39,12 +38,11 @@ export function PromotionChain({ fleet }: { fleet: Fleet }) {
 }
 
 function Stage({ name, fleet, isCurrent }: { name: string; fleet: Fleet | undefined; isCurrent: boolean }) {
-  const status = fleet && fleetStatus(fleet);
   const follows = fleet?.promotion.follows;
   return (
     <div className={css.stage} aria-current={isCurrent ? "step" : undefined}>
       {isCurrent ? <strong>{name} (this fleet)</strong> : <Link to={fleetPath(name)}>{name}</Link>}
-      {status && <Badge state={status.state} label={status.label} />}
+      {fleet && <FleetBadge fleet={fleet} />}
       {fleet?.proven.version && fleet.incident === undefined && (
         <span className="muted">Last known good: {fleet.proven.version}</span>
       )}

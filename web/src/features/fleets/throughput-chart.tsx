@@ -44,6 +44,7 @@ function Charts({ name, history, readAtMs }: { name: string; history: FlowHistor
   const times = hasLatest
     ? [...endsOf(history, Math.min(readAtMs, latestMs - 1)), latestMs]
     : endsOf(history, readAtMs);
+  const incomplete = [...(history.incomplete ?? history.times.map(() => false)), hasLatest && live.isIncomplete];
   const markers = markersOf(history, times);
   return (
     <>
@@ -55,6 +56,7 @@ function Charts({ name, history, readAtMs }: { name: string; history: FlowHistor
             times={times}
             series={seriesOf(it, signals)}
             markers={markers}
+            incomplete={incomplete}
             format={perSecond}
             height={160}
           />
@@ -63,6 +65,7 @@ function Charts({ name, history, readAtMs }: { name: string; history: FlowHistor
       <p className="muted">
         Each point is a {stepSeconds / 60}-minute average{hasLatest && ", and the last one is from the latest reports"}.
         A gap means that no host reported.
+        {incomplete.includes(true) && " Hatched periods lack some reports, so the real rate may be higher."}
         {rollouts.length > 0 && (rollouts.length > LINKED_ROLLOUTS ? " Latest rollouts:" : " Rollouts:")}
         {rollouts.slice(-LINKED_ROLLOUTS).map(({ n }, index) => (
           <Fragment key={n}>

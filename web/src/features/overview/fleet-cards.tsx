@@ -1,7 +1,4 @@
 /** A card per fleet, the most urgent first. A long list gets a filter and a "Show more" button. */
-import { useQuery } from "@tanstack/react-query";
-import { readFlowMap } from "../flow/flow-queries.ts";
-import { isTrouble } from "../flow/flow-text.ts";
 import { useState } from "react";
 import { Link } from "react-router";
 import type { Fleet } from "../../api/api-types.ts";
@@ -10,6 +7,7 @@ import { CardGrid } from "../../ui/card.tsx";
 import { Empty } from "../../ui/empty.tsx";
 import { Section } from "../../ui/section.tsx";
 import { FleetCard } from "../fleets/fleet-card.tsx";
+import { useProblems } from "../problems/read-status.ts";
 import { rankFleets } from "./overview-model.ts";
 import css from "./overview-page.module.css";
 
@@ -18,10 +16,7 @@ const STEP = 12;
 export function FleetCards({ fleets }: { fleets: readonly Fleet[] }) {
   const [search, setSearch] = useState("");
   const [limit, setLimit] = useState(STEP);
-  const troubled = useQuery(readFlowMap).data?.fleets.flatMap(({ name, answer }) =>
-    isTrouble(answer.verdict) ? name : [],
-  );
-  const matching = rankFleets(fleets, search, new Set(troubled));
+  const matching = rankFleets(fleets, search, useProblems());
   const filter = (fleets.length > STEP || search !== "") && (
     <input
       type="search"

@@ -2,18 +2,7 @@ import { expect, it } from "vitest";
 import type { Fleet } from "../../api/api-types.ts";
 import { rankFleets, setupOf } from "./overview-model.ts";
 
-const HEALTHY = {
-  agents: 9,
-  connected: 9,
-  healthy: 9,
-  offline: 0,
-  renderErrors: 0,
-  drift: 0,
-  held: null,
-  rollout: null,
-};
-const fleet = (name: string, more: object = {}): Fleet =>
-  ({ name, ...HEALTHY, leftOut: [], ...more }) as unknown as Fleet;
+const fleet = (name: string, state = "ok"): Fleet => ({ name, status: { state } }) as Fleet;
 
 it.each([
   [{}, 0, { hasHost: false, hasFleet: false }],
@@ -36,14 +25,9 @@ it.each([
   expect(setupOf({ counts, fleets })).toEqual(setup);
 });
 
-it("ranks fleets by urgency, and filters them by name", () => {
-  const fleets = [
-    fleet("a-done", { rollout: { state: "succeeded" } }),
-    fleet("b-degraded", { healthy: 1 }),
-    fleet("c-running", { rollout: { state: "running" } }),
-    fleet("d-approval", { rollout: { state: "waiting_approval" } }),
-    fleet("e-blocked", { held: {} }),
-  ];
-  expect(rankFleets(fleets, "").map(({ name }) => name[0])).toEqual(["d", "e", "c", "b", "a"]);
-  expect(rankFleets(fleets, " RUN").map(({ name }) => name)).toEqual(["c-running"]);
+it("ranks fleets by their problems, and filters them by name", () => {
+  const fleets = [fleet("a"), fleet("b"), fleet("c-running", "running"), fleet("d")];
+  const problems = [{ fleets: ["d"] }, { fleets: ["b", "d"] }];
+  expect(rankFleets(fleets, "", problems).map(({ name }) => name[0])).toEqual(["d", "b", "c", "a"]);
+  expect(rankFleets(fleets, " RUN", []).map(({ name }) => name)).toEqual(["c-running"]);
 });

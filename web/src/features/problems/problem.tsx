@@ -3,7 +3,7 @@ import { Fragment, type ReactNode } from "react";
 import { Link, useLocation } from "react-router";
 import type { OpenProblem } from "../../api/api-types.ts";
 import { labelOf } from "../../format/labels.ts";
-import type { Status } from "../../format/status.ts";
+import { SEVERITY_LOOKS } from "../../format/status.ts";
 import { PermittedLink } from "../../ui/permitted-link.tsx";
 import { StatusIcon } from "../../ui/status.tsx";
 import { Since } from "../../ui/time.tsx";
@@ -14,17 +14,10 @@ import { ServerText } from "../targets/server-text.tsx";
 import css from "./problem.module.css";
 import { fleetPath } from "../fleets/fleet-links.ts";
 
-const LOOKS: Record<OpenProblem["severity"], Status> = {
-  critical: { shape: "cross", tone: "fail" },
-  error: { shape: "bang", tone: "act" },
-  waiting: { shape: "clock", tone: "run" },
-  warning: { shape: "bang", tone: "wait" },
-};
-
 /** `button` takes the next step. */
 export function Problem({ problem, button }: { problem: OpenProblem; button?: ReactNode }) {
   const { severity, headline, evidence, action } = problem;
-  const { shape, tone } = LOOKS[severity];
+  const { shape, tone } = SEVERITY_LOOKS[severity];
   return (
     <li className={css.problem} data-tone={tone}>
       <span className={css.mark} role="img" aria-label={labelOf(severity)}>

@@ -18,6 +18,9 @@ export const readStatus = (scope: Scope = {}) =>
 /** For the parts of a page that must not repeat or contradict a problem. Empty until the list has loaded. */
 export const useProblems = (scope?: Scope): OpenProblem[] => useQuery(readStatus(scope)).data?.problems ?? [];
 
+export const useWorstProblem = (fleet: string): OpenProblem | undefined =>
+  useProblems().find(({ fleets }) => fleets.includes(fleet));
+
 /**
  * Adds the problems of a moving rollout, which its own response leaves out. If its change runs on hosts, it also adds
  * the fleet's other losses of data, so that nobody continues it unawares.

@@ -3,7 +3,7 @@ import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { absolute, clock, type Zone } from "../../format/time.ts";
 import { colorsOf, dashOf } from "./colors.ts";
-import { isolatedPoints, stack, type ChartData, type Marker, type Values } from "./series.ts";
+import { incompleteSpans, isolatedPoints, stack, type ChartData, type Marker, type Values } from "./series.ts";
 
 type Options = { zone: Zone; format: (value: number) => string; onHover: (index: number | null) => void };
 
@@ -32,7 +32,7 @@ export function drawChart(host: HTMLElement, data: ChartData, options: Options):
       series: [{}, ...seriesOf(host, data, drawn)],
       bands: data.stacked ? drawn.slice(1).map((_, index) => ({ series: [index + 2, index + 1] })) : [],
       hooks: {
-        draw: [(self) => drawMarkers(self, host, data.markers)],
+        draw: [(self) => drawIncomplete(self, host, data), (self) => drawMarkers(self, host, data.markers)],
         setCursor: [(self) => options.onHover(self.cursor.idx ?? null)],
       },
     },
@@ -105,6 +105,40 @@ function seriesOf(
       points: { show: false, size: 6, fill: stroke, filter: isolatedPoints(drawn[index] ?? []) },
     };
   });
+}
+
+/** Fades the lines but does not hide them, because a real loss can fall into the same time. */
+function drawIncomplete(plot: uPlot, host: HTMLElement, data: ChartData): void {
+  const [{ ctx, bbox }, scale] = [plot, uPlot.pxRatio];
+  const bottom = bbox.top + bbox.height;
+  const [veil, ink] = [resolveColor(host, "var(--surface)"), resolveColor(host, "var(--muted)")];
+  for (const span of incompleteSpans(data)) {
+    const [left = 0, right = 0] = span.map((at) => plot.valToPos(at, "x", true));
+    ctx.save();
+    ctx.beginPath();
+    ctx.rect(left, bbox.top, right - left, bbox.height);
+    ctx.clip();
+    Object.assign(ctx, { fillStyle: veil, strokeStyle: ink, lineWidth: scale, globalAlpha: 0.65 });
+    ctx.fill();
+    ctx.beginPath();
+    for (let x = left - bbox.height; x < right; x += 8 * scale) {
+      ctx.moveTo(x, bottom);
+      ctx.lineTo(x + bbox.height, bbox.top);
+    }
+    ctx.setLineDash([]);
+    ctx.globalAlpha = 0.25;
+    ctx.stroke();
+    Object.assign(ctx, {
+      fillStyle: ink,
+      font: fontOf(host, scale),
+      textAlign: "center",
+      textBaseline: "bottom",
+      globalAlpha: 1,
+    });
+    if (ctx.measureText("incomplete").width < right - left)
+      ctx.fillText("incomplete", (left + right) / 2, bottom - 4 * scale);
+    ctx.restore();
+  }
 }
 
 /** A label that would overlap the one before it moves down a row, and is left out below the last row. */

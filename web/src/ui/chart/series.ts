@@ -11,6 +11,8 @@ export type ChartData = {
   stacked: boolean;
   stepped: boolean;
   markers: readonly Marker[];
+  /** For each of `times`: its values are only a minimum. */
+  incomplete: readonly boolean[];
   height: number;
 };
 
@@ -27,6 +29,18 @@ export const isolatedPoints = (values: Values): number[] =>
   values.flatMap((value, index) =>
     value !== null && (values[index - 1] ?? null) === null && (values[index + 1] ?? null) === null ? [index] : [],
   );
+
+/** The times over which a line touches an incomplete point. */
+export function incompleteSpans({ times, incomplete }: Pick<ChartData, "times" | "incomplete">): [number, number][] {
+  const spans: [number, number][] = [];
+  for (const [index, at] of times.entries()) {
+    if (incomplete[index] !== true) continue;
+    const [from, to, last] = [times[index - 1] ?? at, times[index + 1] ?? at, spans.at(-1)];
+    if (last !== undefined && last[1] >= from) last[1] = to;
+    else spans.push([from, to]);
+  }
+  return spans;
+}
 
 export const valueText = (value: number | null | undefined, format: (value: number) => string): string =>
   value === null || value === undefined ? "no data" : format(value);

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import type { Fleet } from "../../api/api-types.ts";
-import { fleetStatus } from "./fleet-status.ts";
+import { statusOfFleet, type Fleet } from "./fleet-status.ts";
 
 const IN_SYNC = {
   source: { file: "fleets/edge.yaml", line: 3 },
@@ -40,5 +39,5 @@ test.each<[string, object, string]>([
   ["a pending configuration", { configPending: 1 }, "warning"],
   ["drift", { drift: 1 }, "warning"],
 ])("a fleet gets the expected status: %s", (_, change, state) => {
-  expect(fleetStatus({ ...IN_SYNC, ...change } as Fleet).state).toBe(state);
+  expect(statusOfFleet({ ...IN_SYNC, ...change } as Fleet).state).toBe(state);
 });
