@@ -5,8 +5,7 @@ import type { Schemas } from "./client.ts";
 type Fleet = Pick<Schemas["PlanPreview"]["fleets"][number], "outcome" | "targets" | "startsRollout">;
 
 /** Servers up to 0.5.0 do not say it. */
-const starts = ({ outcome, targets, startsRollout = outcome === "rollout" || targets > 0 }: Fleet): boolean | null =>
-  startsRollout;
+const starts = ({ targets, startsRollout = targets > 0 }: Fleet): boolean | null => startsRollout;
 
 export function outcomeText(it: Fleet): string {
   if (it.outcome === "held") return "blocked";

@@ -108,7 +108,13 @@ export async function readServiceResults(
   db: Db,
   { fleet, n }: RolloutName,
 ): Promise<{ hosts: HostResult[][]; findings: GateFinding[]; checked: number; isReverted: boolean }> {
-  const { rows } = await db.query<{ services: ServiceResult[] | null; findings: GateFinding[] | null; checked: number; at: Date; state: string }>(
+  const { rows } = await db.query<{
+    services: ServiceResult[] | null;
+    findings: GateFinding[] | null;
+    checked: number;
+    at: Date;
+    state: string;
+  }>(
     `select (select status->'services' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as services, checked, at, state,
         (select status->'findings' from flow_checks where (fleet, n, host) = ($1, $2, c.host)) as findings
        from (select host, offered_at as at, state, (count(*) over ())::int as checked from flow_checks where fleet = $1 and n = $2
