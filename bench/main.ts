@@ -44,6 +44,7 @@ const NAMES = [
   "fleets",
   "replicas",
 ] as const;
+const ROOT = join(import.meta.dirname, "..");
 const LIMIT_MS = 30 * 60_000;
 const RESULTS = fileURLToPath(new URL("../docs/reference/benchmarks.md", import.meta.url));
 
@@ -69,9 +70,14 @@ for (const name of NAMES.filter((known) => asked.length === 0 || asked.includes(
   });
 }
 
-async function runIn(root: string, name: string): Promise<{ figures: Figure[]; notes: string[] }> {
+async function runIn(root: string, name: string, env = process.env): Promise<{ figures: Figure[]; notes: string[] }> {
   const script = join(root, "bench", `${name}.ts`);
-  const { stdout } = await run(process.execPath, [script], { cwd: root, timeout: LIMIT_MS, maxBuffer: 64 * 1024 ** 2 });
+  const { stdout } = await run(process.execPath, [script], {
+    cwd: root,
+    env,
+    timeout: LIMIT_MS,
+    maxBuffer: 64 * 1024 ** 2,
+  });
   const lines = stdout.split("\n").filter((line) => line !== "");
   const figures = lines.filter((line) => line.startsWith('{"name"')).map((line) => JSON.parse(line) as Figure);
   const notes = lines.filter((line) => !line.startsWith('{"name"'));
@@ -82,7 +88,7 @@ async function runIn(root: string, name: string): Promise<{ figures: Figure[]; n
 async function measure(name: string): Promise<void> {
   const [all, notes]: [Figure[], string[]] = [[], []];
   for (let i = 0; i < runs; i++) {
-    const once = await runIn(join(import.meta.dirname, ".."), name);
+    const once = await runIn(ROOT, name);
     if (runs > 1) console.log(`Run ${i + 1} of ${runs}:\n${tableOf(once.figures)}\n`);
     all.push(...once.figures);
     notes.push(...once.notes);
@@ -91,7 +97,10 @@ async function measure(name: string): Promise<void> {
   console.log([`## ${name}`, "", ...notes, "", tableOf(figures), ""].join("\n"));
   const { against } = options;
   if (against !== undefined) {
-    const theirs = await withCheckout(against, (root) => runIn(root, name));
+    const theirs = await withCheckout(against, (root) =>
+      // Both executables get the same host.
+      name === "updater" ? runIn(ROOT, name, { ...process.env, BENCH_RELEASE_ROOT: root }) : runIn(root, name),
+    );
     const ratios = ratiosTo(against, figures, theirs.figures);
     console.log([...theirs.notes.map((note) => `${against}: ${note}`), "", tableOf(ratios), ""].join("\n"));
     figures.push(...ratios.filter(({ target }) => target !== "none"));

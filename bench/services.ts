@@ -11,6 +11,7 @@ import { gaugeOf, logsOf } from "../test/support/otlp-protobuf.ts";
 import { startCountingCollector, type CountingCollector } from "../test/support/processes/counting-collector.ts";
 import { cpuSeconds, residentKib } from "./opamp-process.ts";
 import { atMost, atMostTimes, withoutTarget, type Figure } from "./report.ts";
+import { V8_FLAGS } from "../scripts/build-executable.ts";
 import type { Counted } from "./services-listener.ts";
 
 const SECONDS = 30;
@@ -39,7 +40,9 @@ const options = {
 };
 const plain = await startCountingCollector(options);
 const counting = await startCountingCollector({ ...options, countsPort: await freePort() });
-const listener = fork(new URL("services-listener.ts", import.meta.url), [counting.file, String(counting.pid)]);
+const listener = fork(new URL("services-listener.ts", import.meta.url), [counting.file, String(counting.pid)], {
+  execArgv: V8_FLAGS,
+});
 const windows: Counted[] = [];
 listener.on("message", (it: Counted) => windows.push(it));
 

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { loadavg } from "node:os";
 import { dirname, join } from "node:path";
@@ -10,10 +10,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parse, parseDocument, stringify } from "yaml";
 import { demoBinary, runningPlatform, writeDemoBinary } from "../src/demo/host/binary.ts";
 import { BRAND } from "../src/domain/brand.ts";
+import { withCounting } from "../src/domain/data-flow/services/render.ts";
 import { reportIn } from "../src/protocol/data-flow.ts";
 import { diagnosticsIn, diagnosticsMessage } from "../src/protocol/diagnostics.ts";
 import { lowPort } from "../test/support/low-port.ts";
-import { sharedExecutable } from "../test/support/processes/executable.ts";
+import type * as Executables from "../test/support/processes/executable.ts";
 import { absentNotifyTool, openNotifySocket } from "../test/support/fakes/notify-socket.ts";
 import {
   BINARY,
@@ -23,7 +24,7 @@ import {
   serveArchives,
 } from "../test/support/worlds/updater-host.ts";
 import { demoArchive, ProcessHost } from "../test/support/processes/updater-process.ts";
-import { atMost, median, type Figure } from "./report.ts";
+import { atMost, median, withoutTarget, type Figure } from "./report.ts";
 import { eventually } from "../test/support/eventually.ts";
 
 const ROUNDS = 3;
@@ -34,7 +35,10 @@ const LINES_CPU_PERCENT = 2;
 const LINES_PER_SECOND = 100_000;
 const PROBE_MS = 10;
 const SETTLE_MS = 5_000;
+/** Covers the garbage collections and the more frequent checks that follow a start. */
+const START_MS = 30_000;
 const REST_MS = 60_000;
+const IDLE_MS = 3 * REST_MS;
 /** About the size of an archive of otelcol-contrib. What an update leaves in memory depends on it. */
 const ARCHIVE_MIB = 90;
 
@@ -46,6 +50,9 @@ const say = (figure: Figure): void => console.log(JSON.stringify(figure));
 const seconds = (values: readonly number[]): string => values.map((value) => `${value.toFixed(2)} s`).join(", ");
 const settingsOf = (host: ProcessHost): Settings => parse(readFileSync(host.config, "utf8")) as Settings;
 
+const releaseRoot = process.env["BENCH_RELEASE_ROOT"];
+const builder = join(releaseRoot ?? dirname(import.meta.dirname), "test/support/processes/executable.ts");
+const { sharedExecutable } = (await import(builder)) as typeof Executables;
 const executable = await sharedExecutable();
 const authority = await openTestAuthority();
 const releases = await Promise.all(
@@ -161,6 +168,9 @@ async function answers(host: ProcessHost): Promise<boolean> {
 async function measureRest(): Promise<Figure[]> {
   const host = await newHost();
   await enableMetrics(host);
+  // The demo collector makes up no data for `nop`.
+  addLogFile(host, ["nop", "file_log"]);
+  await countServices(host);
   // Drop the executable from the page cache, as on a real host. Freshly written pages count toward RSS in larger
   // chunks.
   execFileSync("dd", [`of=${executable}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0", "status=none"]);
@@ -172,10 +182,12 @@ async function measureRest(): Promise<Figure[]> {
     await acceptFlowReports(host);
     await delay(SETTLE_MS);
     const memory = atMost("idle memory, executable", rssMib(pidOf(host)), REST_MIB, "MiB");
+    await delay(START_MS);
     const before = cpuSeconds(pidOf(host));
-    await delay(REST_MS);
-    const percent = ((cpuSeconds(pidOf(host)) - before) / (REST_MS / 1_000)) * 100;
+    await delay(IDLE_MS);
+    const percent = ((cpuSeconds(pidOf(host)) - before) / (IDLE_MS / 1_000)) * 100;
     const cpu = atMost("idle CPU, executable", percent, REST_CPU_PERCENT, "% of a core");
+    if (releaseRoot === undefined) await host.opamp.until("all counts", () => host.opamp.messages.some(hasAllCounts));
     host.offer(large);
     await host.attemptEnds("succeeded", large.version);
     await delay(SETTLE_MS);
@@ -186,21 +198,19 @@ async function measureRest(): Promise<Figure[]> {
   }
 }
 
+function hasAllCounts(message: Parameters<typeof reportIn>[0]): boolean {
+  const it = reportIn(message);
+  return (
+    it !== undefined && "run" in it && [it.offered?.files, it.offered?.ports, it.complaints, it.services].every(Boolean)
+  );
+}
+
 /** What counting the lines of a busy log file adds to the updater's CPU time. */
 async function measureLines(): Promise<Figure[]> {
   const host = await newHost();
   await enableMetrics(host);
-  const [log, preload] = [join(host.root, "app.log"), join(host.root, "read-log.cjs")];
-  writeFileSync(log, "");
-  // The demo collector reads no files, so it only keeps this one open.
-  writeFileSync(preload, `require("node:fs").openSync(${JSON.stringify(log)}, "r");`);
-  appendFileSync(join(host.root, "supervisor.env"), `NODE_OPTIONS=--require=${preload}\n`);
-  setIn(join(host.root, "base.yaml"), ["receivers", "file_log"], { include: [log] });
-  // The updater counts lines only for a receiver that a pipeline uses.
-  setIn(join(host.root, "base.yaml"), ["service", "pipelines", "logs"], {
-    receivers: ["file_log"],
-    exporters: ["debug"],
-  });
+  const log = addLogFile(host, ["file_log"]);
+  await countServices(host);
   const second = Buffer.from(`${"x".repeat(99)}\n`.repeat(LINES_PER_SECOND));
   const percentWhile = async (write: () => void): Promise<number> => {
     const [before, startMs] = [cpuSeconds(pidOf(host)), performance.now()];
@@ -219,17 +229,40 @@ async function measureLines(): Promise<Figure[]> {
     await host.start();
     await host.opamp.until("collector", () => host.reportedVersion === "0.160.0");
     await acceptFlowReports(host);
+    await delay(START_MS);
     const quiet = await percentWhile(() => undefined);
     const busy = await percentWhile(() => appendFileSync(log, second));
     const memory = rssMib(pidOf(host));
     await eventually("every line is reported", () => counted() === (LINES_PER_SECOND * REST_MS) / 1_000, 2 * REST_MS);
     return [
+      withoutTarget(atMost("CPU while counts by service arrive", quiet, 0, "% of a core")),
       atMost("CPU for 10 MB of logs a second", busy - quiet, LINES_CPU_PERCENT, "% of a core"),
       atMost("memory while it counts those", memory, REST_MIB, "MiB"),
     ];
   } finally {
     await host.destroy();
   }
+}
+
+function addLogFile(host: ProcessHost, receivers: readonly string[]): string {
+  const [log, preload] = [join(host.root, "app.log"), join(host.root, "read-log.cjs")];
+  writeFileSync(log, "");
+  // The demo collector reads no files, so it only keeps this one open.
+  writeFileSync(preload, `require("node:fs").openSync(${JSON.stringify(log)}, "r");`);
+  appendFileSync(join(host.root, "supervisor.env"), `NODE_OPTIONS=--require=${preload}\n`);
+  setIn(join(host.root, "base.yaml"), ["receivers", "file_log"], { include: [log] });
+  // The updater counts lines only for a receiver that a pipeline uses.
+  setIn(join(host.root, "base.yaml"), ["service", "pipelines", "logs"], {
+    receivers,
+    exporters: ["debug"],
+  });
+  return log;
+}
+
+async function countServices({ root }: ProcessHost): Promise<void> {
+  const [file, port] = [join(root, "base.yaml"), await lowPort()];
+  const config: unknown = parse(readFileSync(file, "utf8"));
+  writeFileSync(file, stringify(withCounting(config, { attributes: [], endpoint: `http://127.0.0.1:${port}` })));
 }
 
 function setIn(file: string, path: readonly string[], value: unknown): void {
@@ -279,9 +312,12 @@ function rssMib(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
 }
 
-/** CPU seconds of a process and its exited children. Linux reports them in ticks of 10 ms. */
+/** CPU seconds of a process and its exited children. Only those of the children are in ticks of 10 ms. */
 function cpuSeconds(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+  const nanos = readdirSync(`/proc/${pid}/task`).map((id) =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8"), 10),
+  );
+  return nanos.reduce((a, b) => a + b) / 1e9 + (Number(fields[13]) + Number(fields[14])) / 100;
 }

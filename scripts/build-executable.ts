@@ -18,7 +18,7 @@ import { nodeFor, OWN_PLATFORM, TARGETS, type Target } from "./packaging/target-
  * The updater is mostly idle, so these flags save memory: a 1 MiB young generation, and no optimizing compilers. It has
  * no hot loops, because hashing is native.
  */
-const V8_FLAGS = [
+export const V8_FLAGS = [
   "--max-semi-space-size=1",
   "--no-opt",
   "--no-maglev",

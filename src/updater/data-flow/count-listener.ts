@@ -10,6 +10,15 @@ const TIMEOUTS = { requestTimeout: 30_000, headersTimeout: 30_000, keepAliveTime
 
 export type IsCollector = (peer: Socket) => Promise<boolean>;
 
+/** Events cost less than the stream's iterator. */
+const bodyOf = (request: IncomingMessage): Promise<Buffer> =>
+  new Promise((resolve, reject) => {
+    if (request.destroyed) throw new Error("the connection has ended");
+    const chunks: Buffer[] = [];
+    request.on("data", (chunk: Buffer) => chunks.push(chunk));
+    request.on("end", () => resolve(Buffer.concat(chunks))).on("error", reject);
+  });
+
 /** It also answers 200 to what it ignores, because a collector logs every other answer. Rejects if the port is taken. */
 export async function listenForCounts(
   port: number,
@@ -23,12 +32,13 @@ export async function listenForCounts(
     if (!isWanted || buffered + bytes > LIMITS.bufferedBytes) return;
     buffered += bytes;
     try {
-      onBody(Buffer.concat((await request.toArray()) as Buffer[]));
+      onBody(await bodyOf(request));
     } finally {
       buffered -= bytes;
     }
   };
   const server = createServer(TIMEOUTS, (request, response) => {
+    response.sendDate = false;
     receive(request).then(
       () => response.end(),
       () => response.destroy(),

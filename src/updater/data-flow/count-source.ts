@@ -1,5 +1,4 @@
 /** Collects the counts by service for as long as the collector's configuration sends them, also without a server. */
-import { unwatchFile, watchFile } from "node:fs";
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { mayCount } from "../../domain/collector/counting.ts";
@@ -11,6 +10,7 @@ import { COUNTS_PORT_VARIABLE } from "../../domain/fleet/count-services.ts";
 import { expandVariables } from "../../domain/updater/collector-launch.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { stampOf } from "../host/collector-watch.ts";
+import { everySecond } from "../host/every-second.ts";
 import { readTable, socketInodesOf, socketsIn } from "../host/ports.ts";
 import { listProcesses } from "../host/processes.ts";
 import type { Log } from "../host/service.ts";
@@ -20,8 +20,6 @@ import type { MetricsSourceDeps } from "./metrics-source.ts";
 
 type Deps = Omit<MetricsSourceDeps, "watch"> & { log: Pick<Log, "warn"> };
 
-/** The port is open before a new collector's first batch of counts ends. */
-const WATCH = { interval: 1_000, persistent: false };
 /** The table of sockets can skip a row while it changes, so a rejected connection gets another check. */
 const RECHECK_MS = 10_000;
 
@@ -30,11 +28,12 @@ export class CountSource {
   private readonly windows = new ServiceWindows();
   private readonly peers = new WeakMap<Socket, { isCollector: boolean; atMs: number }>();
   private stamp: string | undefined;
+  private seen: string | undefined;
   private counting: { attributes: readonly string[]; port: number } | undefined;
   private server: Server | undefined;
   private problem = "";
   private following: Promise<void> | undefined;
-  private readonly onChange = (): void => void this.follow();
+  private unwatch: (() => void) | undefined;
 
   constructor(deps: Deps) {
     this.deps = deps;
@@ -42,7 +41,12 @@ export class CountSource {
 
   /** Opens or closes the port as the configuration says. Call regularly, so that a taken port is tried again. */
   follow(): Promise<void> {
-    if (this.following === undefined) watchFile(this.deps.effectiveConfig, WATCH, this.onChange);
+    // The port is open before a new collector's first batch of counts ends.
+    this.unwatch ??= everySecond(() => {
+      const stamp = stampOf(this.deps.effectiveConfig);
+      if (stamp !== this.seen) void this.follow();
+      this.seen = stamp;
+    });
     this.following = Promise.resolve(this.following)
       .then(() => this.adapt())
       .catch((error: unknown) => this.warnOnce(String(error)));
@@ -56,7 +60,7 @@ export class CountSource {
   }
 
   async close(): Promise<void> {
-    unwatchFile(this.deps.effectiveConfig, this.onChange);
+    this.unwatch?.();
     await this.following;
     this.closePort();
   }
@@ -106,7 +110,7 @@ export class CountSource {
     const own = new Set(
       (await listProcesses()).filter(this.deps.isCollector).flatMap(({ pid }) => socketInodesOf(pid)),
     );
-    const isCollector = socketsIn(readTable("/proc/net/tcp")).some(
+    const isCollector = socketsIn(readTable("/proc/net/tcp"), [peer.remotePort ?? 0]).some(
       ({ port, peerPort, inode }) => port === peer.remotePort && peerPort === peer.localPort && own.has(inode),
     );
     this.peers.set(peer, { isCollector, atMs });

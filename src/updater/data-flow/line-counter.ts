@@ -13,6 +13,7 @@ import { visible, descriptorsOf } from "../host/ports.ts";
 /** `run` identifies the process, also if its pid is reused. `isBatched`: it keeps only some of its files open. */
 export type Reader = { pid: number; run: string; receivers?: readonly FileReceiver[]; isBatched?: boolean };
 type Budget = { bytes: number };
+type Found = OpenFile & { size: number };
 type Followed = { handle: FileHandle; offset: number };
 
 /** Beyond a limit, the count has a gap, and the gate compares rates instead. */
@@ -41,7 +42,7 @@ export class LineCounter {
 
   /** Call every few seconds, also while no collector runs: a deleted file keeps its disk space until it is closed here. */
   async count(reader: Reader | undefined): Promise<FileLines> {
-    const files: OpenFile[] = [];
+    const files: Found[] = [];
     for (const { link, path } of reader === undefined ? [] : readOnlyDescriptors(reader.pid)) {
       // The collector may close the descriptor at any moment.
       const file = await this.follow(link, path).catch(() => undefined);
@@ -50,9 +51,9 @@ export class LineCounter {
     this.ledger.noteOpen(reader?.run, files, this.clock.monotonicMs());
     if (reader?.isBatched === true) this.ledger.noteGap();
     if (reader?.receivers !== undefined) this.skipped = skippedBy(reader.receivers);
-    const [budget, isOpen] = [{ bytes: this.limits.bytesPerCount }, new Set(files.map(({ id }) => id))];
+    const [budget, sizes] = [{ bytes: this.limits.bytesPerCount }, new Map(files.map(({ id, size }) => [id, size]))];
     for (const [id, file] of this.followed) {
-      if (this.ledger.has(id) && (await this.keepsReading(id, file, budget, isOpen.has(id)))) continue;
+      if (this.ledger.has(id) && (await this.keepsReading(id, file, budget, sizes.get(id)))) continue;
       this.followed.delete(id);
       await file.handle.close();
     }
@@ -71,13 +72,13 @@ export class LineCounter {
     await Promise.all(files.map(({ handle }) => handle.close()));
   }
 
-  private async follow(link: string, path: string): Promise<OpenFile | undefined> {
+  private async follow(link: string, path: string): Promise<Found | undefined> {
     const found = await stat(link, { bigint: true });
     // The collector reuses its descriptors several times a second.
     if (!found.isFile() || readlinkSync(link) !== path) return undefined;
-    const id = idOf(found);
+    const [id, size] = [idOf(found), Number(found.size)];
     const isNew = Number(this.clock.nowNanos() - found.birthtimeNs) / 1e6 < NEW_FOR_MS;
-    if (this.followed.has(id)) return { id, path, isNew };
+    if (this.followed.has(id)) return { id, path, isNew, size };
     if (this.followed.size >= this.limits.files) {
       this.ledger.noteGap();
       return undefined;
@@ -88,13 +89,18 @@ export class LineCounter {
       () => false,
     );
     if (!isSame) return handle.close().then(() => undefined);
-    this.followed.set(id, { handle, offset: isNew && found.size < MAX_NEW_BYTES ? 0 : Number(found.size) });
-    return { id, path, isNew };
+    this.followed.set(id, { handle, offset: isNew && size < MAX_NEW_BYTES ? 0 : size });
+    return { id, path, isNew, size };
   }
 
-  private async keepsReading(id: string, file: Followed, budget: Budget, isOpen: boolean): Promise<boolean> {
+  /** `size` is known if the collector has the file open. */
+  private async keepsReading(id: string, file: Followed, budget: Budget, size: number | undefined): Promise<boolean> {
+    if (size === file.offset) {
+      this.ledger.noteLines(id, 0);
+      return true;
+    }
     try {
-      return (await this.read(id, file, budget)) || isOpen;
+      return (await this.read(id, file, budget)) || size !== undefined;
     } catch {
       this.ledger.noteGap();
       return false;

@@ -44,7 +44,7 @@ export class OfferSource {
     const { pid } = collector.process;
     return {
       files: isBusy || collector.files.length === 0 || files === undefined ? undefined : this.withLeftOut(files),
-      ports: portUseOf(pid, readSockets(pid), collector.metricsPort),
+      ports: portUseOf(pid, (own) => readSockets(pid, own), collector.metricsPort),
     };
   }
 
@@ -61,7 +61,6 @@ export class OfferSource {
     const { collector, isBatched } = this;
     const { pid, started } = collector.process;
     const isReading = collector.files.length > 0 && inspect(pid)?.started === started;
-    const waiting = new AbortController();
     this.counting ??= this.lines
       .count(isReading ? { pid, run: `${pid} ${started}`, receivers: collector.files, isBatched } : undefined)
       .finally(() => (this.counting = undefined));
@@ -70,8 +69,9 @@ export class OfferSource {
       .then(() => this.scan(collector))
       .catch(() => undefined)
       .finally(() => (this.scanning = undefined));
-    const late = this.clock.sleep(COUNT_WAIT_MS, waiting.signal).catch(() => undefined);
-    return Promise.race([this.counting, late.then(() => undefined)]).finally(() => waiting.abort());
+    const late = Promise.withResolvers<undefined>();
+    const timer = setTimeout(() => late.resolve(undefined), COUNT_WAIT_MS);
+    return Promise.race([this.counting, late.promise]).finally(() => clearTimeout(timer));
   }
 
   private async scan(collector: Collector): Promise<void> {

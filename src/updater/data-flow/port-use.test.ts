@@ -14,11 +14,11 @@ it.runIf(process.platform === "linux")("finds the senders of each port, also one
   const [staying, leaving] = [connect(busy, "127.0.0.1"), connect(visited, "127.0.0.1")];
   test.onTestFinished(() => void staying.destroy());
   await Promise.all([once(staying, "connect"), once(leaving.end(), "close")]);
-  const ports = portUseOf(process.pid, readSockets(process.pid), metrics) ?? [];
+  const ports = portUseOf(process.pid, (own) => readSockets(process.pid, own), metrics) ?? [];
   expect([metrics, busy, visited].map((port) => ports.find((it) => it.port === port))).toMatchObject([
     undefined,
     { isLoopback: true, local: expect.toSatisfy((count) => count > 0), remote: 0 },
     { isLoopback: true, local: expect.toSatisfy((count) => count > 0), remote: 0 },
   ]);
-  expect(portUseOf(process.pid, [], metrics)).toBeUndefined();
+  expect(portUseOf(process.pid, () => [], metrics)).toBeUndefined();
 });

@@ -1,19 +1,28 @@
 /** Finds the TCP ports that the collector listens on, and how many senders are connected to each. Linux only. */
 import { OFFERED_LIMITS, type PortUse } from "../../domain/data-flow/offered.ts";
-import { reachOf, readTable, socketInodesOf, socketsIn, type Socket } from "../host/ports.ts";
+import { listeningIn, reachOf, readTable, socketInodesOf, socketsIn, type Socket } from "../host/ports.ts";
 
 const IPV6_LOOPBACK = "00000000000000000000000001000000";
 const isLoopback = (address: string): boolean => address === IPV6_LOOPBACK || reachOf(address) === "loopback";
 
-export const readSockets = (pid: number): Socket[] =>
-  ["tcp", "tcp6"].flatMap((name) => socketsIn(readTable(`/proc/${pid}/net/${name}`)));
+/** The sockets of the process's network that have a listener's port at either end. `inodes` selects the listeners. */
+export function readSockets(pid: number, inodes?: ReadonlySet<string>): Socket[] {
+  const tables = ["tcp", "tcp6"].map((name) => readTable(`/proc/${pid}/net/${name}`));
+  const ports = tables.flatMap(listeningIn).flatMap(({ inode, port }) => (inodes?.has(inode) === false ? [] : port));
+  return tables.flatMap((table) => socketsIn(table, ports));
+}
 
 /**
- * `sockets`: all of the collector's network. A connection that the collector or a local sender has closed stays
+ * `read` gets the collector's inodes. A connection that the collector or a local sender has closed stays
  * listed for a minute, without an owner, and counts too. Undefined if the collector's sockets are not visible, or too many.
  */
-export function portUseOf(pid: number, sockets: readonly Socket[], metricsPort: number): PortUse[] | undefined {
+export function portUseOf(
+  pid: number,
+  read: (own: ReadonlySet<string>) => Socket[],
+  metricsPort: number,
+): PortUse[] | undefined {
   const own = new Set(socketInodesOf(pid));
+  const sockets = read(own);
   const listening = Map.groupBy(
     sockets.filter(({ isListening, inode }) => isListening && own.has(inode)),
     ({ port }) => port,

@@ -2,9 +2,11 @@
  * Samples the collector's process. While it runs, a sample needs only two `kill(pid, 0)` and a `stat`, not a process
  * scan.
  */
+import { once } from "node:events";
 import { statSync } from "node:fs";
 import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/updater/collector-runs.ts";
 import type { Clock } from "../clock.ts";
+import { everySecond } from "./every-second.ts";
 import { listProcesses } from "./processes.ts";
 import type { HostProcess } from "./host-process.ts";
 import type { Log } from "./service.ts";
@@ -14,8 +16,8 @@ export type CollectorState = {
   /** Whether any process runs the collector's binary, including the supervisor's short bootstrap runs. */
   present: boolean;
 };
-/** Takes a sample now. */
-export type CollectorWatch = () => Promise<CollectorState>;
+/** Takes a sample now. `isUnchanged` is a cheaper check that a sample would equal the previous one. */
+export type CollectorWatch = (() => Promise<CollectorState>) & { isUnchanged?: () => boolean };
 
 export type CollectorWatchDeps = {
   effectiveConfig: string;
@@ -44,7 +46,14 @@ export function createCollectorWatch({ effectiveConfig, isCollector, clock }: Co
     });
     return { runs, present: found.length > 0 };
   }
-  return async () => await (sampling ??= sample().finally(() => (sampling = undefined)));
+  const isUnchanged = (): boolean =>
+    known !== undefined &&
+    runs.crashesAtMs.length === 0 &&
+    stampOf(effectiveConfig) === runs.run?.configStamp &&
+    exists(known.pid) &&
+    exists(known.parent);
+  const watch = async () => await (sampling ??= sample().finally(() => (sampling = undefined)));
+  return Object.assign(watch, { isUnchanged });
 }
 
 /** Changes whenever the file is rewritten. Synchronous, because waking the thread pool costs more than the call. */
@@ -82,7 +91,7 @@ export type CrashReporting = {
 /** Resolves when `signal` is aborted. */
 export async function reportCrashes({ watch, report, clock, log, signal }: CrashReporting): Promise<void> {
   let reported: string | undefined;
-  while (!signal.aborted) {
+  const sample = async (): Promise<void> => {
     try {
       const { crashesAtMs } = (await watch()).runs;
       const offsetMs = Number(clock.nowNanos() / 1_000_000n) - clock.monotonicMs();
@@ -91,6 +100,11 @@ export async function reportCrashes({ watch, report, clock, log, signal }: Crash
     } catch (error) {
       log.warn({ error: String(error) }, "cannot read the collector's process");
     }
-    await clock.sleep(SAMPLE_EVERY_MS, signal).catch(() => undefined); // the loop's condition handles the signal
-  }
+  };
+  await sample();
+  const stop = everySecond(() => {
+    if (reported !== "" || watch.isUnchanged?.() !== true) void sample();
+  });
+  if (!signal.aborted) await once(signal, "abort");
+  stop();
 }

@@ -79,24 +79,38 @@ export type Socket = {
 
 const LISTEN = "0A";
 
-export const socketsIn = (table: string): Socket[] =>
-  Array.from(
-    table.matchAll(/^ *\d+: (\w+):(\w+) (\w+):(\w+) (\w+)(?: +\S+){5} +(\d+)/gm),
-    ([, address = "", port = "", peer = "", peerPort = "", state, inode = ""]) => ({
+const ROW = /^ *\d+: (\w+):(\w+) (\w+):(\w+) (\w+)(?: +\S+){5} +(\d+)/;
+
+/** Parses only the rows that contain `part`, because a machine can have tens of thousands of sockets. */
+function rowsWith(table: string, part: string): Socket[] {
+  const sockets: Socket[] = [];
+  for (const { index } of table.matchAll(new RegExp(`${part}.*`, "g"))) {
+    const row = ROW.exec(table.slice(table.lastIndexOf("\n", index) + 1));
+    if (row === null) continue;
+    const [, address = "", port = "", peer = "", peerPort = "", state, inode = ""] = row;
+    sockets.push({
       address,
       port: Number.parseInt(port, 16),
       peer,
       peerPort: Number.parseInt(peerPort, 16),
       isListening: state === LISTEN,
       inode,
-    }),
-  );
+    });
+  }
+  return sockets;
+}
+
+const hexOf = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
+
+/** The sockets that have one of `ports` at either end. */
+export const socketsIn = (table: string, ports: readonly number[]): Socket[] =>
+  ports.length === 0 ? [] : rowsWith(table, `:(?:${ports.map(hexOf).join("|")}) `);
+
+export const listeningIn = (table: string): Socket[] => rowsWith(table, ` ${LISTEN} `);
 
 /** The listening sockets in a table of `/proc/net`. Exported for its test. */
 export const listenersOf = (table: string): (Listener & { inode: string })[] =>
-  socketsIn(table).flatMap(({ address, port, isListening, inode }) =>
-    isListening ? { port, on: reachOf(address), inode } : [],
-  );
+  listeningIn(table).map(({ address, port, inode }) => ({ port, on: reachOf(address), inode }));
 
 /** Classifies a little-endian hex address. All zeros is any address; 127.x.x.x, plain or IPv4-mapped, is loopback. */
 export function reachOf(address: string): PortHolder["on"] {

@@ -118,7 +118,7 @@ export class Host implements Destination {
     if (text === undefined || pid === undefined) return { unavailable: "unreachable" };
     const reading = parseMetrics(text, batchingExporters(this.#config));
     if ("unavailable" in reading) return reading;
-    const ports = portUseOf(pid, this.#sockets(), 8888);
+    const ports = portUseOf(pid, () => this.#sockets(), 8888);
     return { ...reading, offered: { ...reading.offered, files: readsFiles ? files : undefined, ports } };
   }
 
