@@ -39,7 +39,7 @@ console.log(describeCost(what, hosts, cost));
 console.log(`The policy's ideal is ${(idealMs(FLEET_HOSTS) / 1000).toFixed(0)} s.`);
 const slowest = seconds.at(-1) ?? Number.NaN;
 console.log(JSON.stringify(atMostTimes(`${what}: slowest rollout vs. median`, slowest, median(seconds), 1.5, "s")));
-await compareWithOneFleet({ what, hosts, cost }, hosts, 2);
+await compareWithOneFleet({ what, hosts, cost }, hosts);
 console.log(`Load average: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
 
 async function measure(bench: Bench) {

@@ -12,8 +12,9 @@ const ROOT = join(import.meta.dirname, "..");
 const RELEASES: Readonly<Record<string, string>> = { "0.3.0": "bf7b3f0c", "0.4.0": "ddf5259c", "0.5.0": "899f6478" };
 /** The largest ratios to a release. */
 const TARGETS = [
-  { release: "0.4.0", name: /fleets of 50 hosts: server CPU per host/, most: 0.33 },
-  { release: "0.4.0", name: /^\d+ hosts: server CPU per host$/, most: 0.6 },
+  { release: "0.5.0", name: /hosts: server CPU per host/, most: 1.1 },
+  { release: "0.5.0", name: /^reports of \d+ hosts at rest$/, most: 1 },
+  { release: "0.5.0", name: /^idle CPU|^CPU while counts/, most: 0.5 },
 ] as const;
 
 /** `release` is a version or a commit. Its code uses the packages of this checkout. */

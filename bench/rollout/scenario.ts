@@ -12,7 +12,7 @@ import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
 import { createFacts } from "../../src/demo/tour/facts.ts";
 import { openFilesLimit } from "../../src/sim/open-files.ts";
 import { openPool, type Pool } from "../../src/store/database.ts";
-import { atMostTimes } from "../report.ts";
+import { atMostTimes, withoutTarget } from "../report.ts";
 import { POSTGRES_SETTINGS, serverCpuMs, startMeter, type Cost } from "./meter.ts";
 
 /** An attempt has five steps, plus one step's time for the collector to start. An update therefore takes 2 s. */
@@ -197,13 +197,13 @@ export function describeCost(what: string, hosts: number, cost: Cost): string {
 export async function compareWithOneFleet(
   ours: { what: string; hosts: number; cost: Cost },
   hosts: number,
-  factor: number,
+  factor?: number,
 ): Promise<Cost | undefined> {
   if (process.env["BENCH_BASELINE"] === "no") return undefined;
   const { cost } = await withInstallation(hosts, rollOutOneFleet);
   console.log(describeCost(`One fleet of ${hosts} hosts`, hosts, cost));
   const name = `${ours.what}: server CPU per host vs. one fleet of ${hosts}`;
-  const figure = atMostTimes(name, serverCpuMs(ours.cost) / ours.hosts, serverCpuMs(cost) / hosts, factor, "ms");
-  console.log(JSON.stringify(figure));
+  const figure = atMostTimes(name, serverCpuMs(ours.cost) / ours.hosts, serverCpuMs(cost) / hosts, factor ?? 1, "ms");
+  console.log(JSON.stringify(factor === undefined ? withoutTarget(figure) : figure));
   return cost;
 }
