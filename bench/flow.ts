@@ -3,7 +3,7 @@
  * with reports, minus CPU time with heartbeats alone. Every host's history is full, so each report overwrites an old
  * one. The hosts form 200 fleets, whose throughput history is full too.
  */
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,6 +24,7 @@ import { FLEETS, insertFleetHistory, measureFleetHistory } from "./flow-history.
 import { atMost } from "./report.ts";
 
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 10_000);
+const SERVICES = Array.from({ length: 20 }, (_, i) => `shop-service-${i}`);
 const MAX_PERCENT = 5;
 const CONNECTS_PER_SECOND = 500;
 /** A report shifts its host's heartbeat schedule, so one full interval runs before the measured one. */
@@ -82,7 +83,7 @@ async function measure(): Promise<void> {
   console.log(`Load average: ${loadavg()[0]?.toFixed(1)}.`);
 }
 
-/** Three signals, each with a receiver, a processor and an exporter. */
+/** Three signals, each with a receiver, a processor, an exporter and every service. */
 function summaryOf(items: number): FlowSummary {
   return {
     run: "mjm9x0a1",
@@ -104,6 +105,17 @@ function summaryOf(items: number): FlowSummary {
       files: { lines: items, unsure: 0, forMs: 86_400_000, moved: [] },
       ports: [4317, 4318].map((port) => ({ port, isLoopback: false, local: 2, remote: 5 })),
       requests: { 200: 60, OK: 60 },
+    },
+    complaints: { isFromStart: true, rows: [] },
+    services: {
+      attributes: [],
+      groups: SIGNALS.map((signal) => ({
+        signal,
+        exporters: ["otlp_http"],
+        counts: SERVICES.map((name) => ({ name, count: randomInt(1, 1_000), pauseMs: randomInt(2_000, 10_000) })),
+        unnamed: 0,
+        rest: 0,
+      })),
     },
   };
 }

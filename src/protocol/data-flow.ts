@@ -2,7 +2,15 @@
 import { BRAND } from "../domain/brand.ts";
 import { maskError } from "../domain/data-flow/error-text.ts";
 import type { FlowReport } from "../domain/data-flow/summary.ts";
-import { decodeReport, decodeWatch, encodeReport, FLOW_LIMITS, type WatchRequest } from "../domain/data-flow/wire.ts";
+import {
+  decodeForStorage,
+  decodeReport,
+  decodeWatch,
+  encodeReport,
+  FLOW_LIMITS,
+  type StorableReport,
+  type WatchRequest,
+} from "../domain/data-flow/wire.ts";
 import type { CustomMessage } from "./messages.ts";
 
 const { capability, reportType, watchType } = BRAND.dataFlow;
@@ -28,6 +36,12 @@ export const watchMessage = (request: WatchRequest): CustomMessage => ({
 export function reportIn(message: Message): FlowReport | undefined {
   const text = textIn(message, reportType);
   return text === undefined ? undefined : decodeReport(text, maskError);
+}
+
+/** Like `reportIn`, but cheaper, for a report that is only stored. */
+export function storableReportIn(message: Message): StorableReport | undefined {
+  const text = textIn(message, reportType);
+  return text === undefined ? undefined : decodeForStorage(text, maskError);
 }
 
 /** Undefined if the message has no valid request. */

@@ -12,10 +12,10 @@ export const streamOf = ({ kind, signal, was = "" }: Site): string =>
 /** The keys of the streams that accepted or delivered something. */
 export function activeStreams(report: FlowReport): string[] {
   if ("unavailable" in report) return [];
-  return [
-    ...report.receivers.flatMap(({ id, signal, accepted }) => (accepted > 0 ? streamKey("in", signal, id) : [])),
-    ...report.exporters.flatMap(({ id, signal, sent }) => (sent > 0 ? streamKey("out", signal, id) : [])),
-  ];
+  const keys: string[] = [];
+  for (const { id, signal, accepted } of report.receivers) if (accepted > 0) keys.push(streamKey("in", signal, id));
+  for (const { id, signal, sent } of report.exporters) if (sent > 0) keys.push(streamKey("out", signal, id));
+  return keys;
 }
 
 export const sendersKey = (origin: Origin, port: number): string => `senders ${origin} ${port}`;
@@ -23,8 +23,7 @@ export const sendersKey = (origin: Origin, port: number): string => `senders ${o
 /** The keys of the active streams, and of the ports that have connected senders. */
 export function trafficKeys(report: FlowReport): string[] {
   const ports = "unavailable" in report ? [] : (report.offered?.ports ?? []);
-  const senders = ports.flatMap((it) =>
-    ORIGINS.flatMap((origin) => (it[origin] > 0 ? sendersKey(origin, it.port) : [])),
-  );
-  return [...activeStreams(report), ...senders];
+  const keys = activeStreams(report);
+  for (const it of ports) for (const origin of ORIGINS) if (it[origin] > 0) keys.push(sendersKey(origin, it.port));
+  return keys;
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeReport, decodeWatch, encodeReport } from "./wire.ts";
+import { decodeForStorage, decodeReport, decodeWatch, encodeReport } from "./wire.ts";
 
 const WIRE = {
   run: "a1",
@@ -29,6 +29,17 @@ it("keeps the wire format, and ignores what a newer updater adds", () => {
   expect(report && JSON.parse(encodeReport(report))).toEqual(WIRE);
   expect(decodeReport('{"unavailable":"new"}')).toEqual({ unavailable: "unreadable" });
 });
+
+const SERVICES = '[[],["a\\u0000"],[["logs",["otlp"],0,0,[0,1,2]]]]';
+const mask = (): string => "masked";
+it.each([SERVICES, "[1]", "[1,]", `${SERVICES},"exporters":[["otlp","logs",0,1,0,0,null,null,"secret"]]`])(
+  "stores a report with the services %s as if it had decoded them",
+  (services) => {
+    const text = `${JSON.stringify(WIRE).slice(0, -1)},"services":${services}}`;
+    const stored = decodeForStorage(text, mask);
+    expect(stored && decodeReport(encodeReport(stored))).toEqual(decodeReport(text, mask));
+  },
+);
 
 it.each<[string, object]>([
   ["an empty window", { windowMs: 0 }],

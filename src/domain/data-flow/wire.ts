@@ -35,13 +35,16 @@ export const FLOW_LIMITS = {
 
 const SERVICES_KEY = ',"services":';
 
+/** A report on its way into the database. It may have `encodedServices` in place of `services`. */
+export type StorableReport = FlowReport & { encodedServices?: string };
+
 /** Leaves out the errors, and then the bytes, the complaints and what was offered, if they would make the report too large. */
-export function encodeReport(report: FlowReport): string {
+export function encodeReport(report: StorableReport): string {
   if ("unavailable" in report) return JSON.stringify({ unavailable: report.unavailable });
   let text = encodeSummary(report, 4);
   for (const optional of [2, 1]) if (text.length > FLOW_LIMITS.reportChars) text = encodeSummary(report, optional);
-  if (report.services === undefined) return text;
-  const services = JSON.stringify(encodeServices(report.services));
+  const services = report.encodedServices ?? (report.services && JSON.stringify(encodeServices(report.services)));
+  if (services === undefined) return text;
   return `${text.slice(0, -1)}${SERVICES_KEY}${services.length > FLOW_LIMITS.serviceChars ? "[]" : services}}`;
 }
 
@@ -107,6 +110,20 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
   const unmeasured = isCount(unmeasuredMs) && unmeasuredMs <= FLOW_LIMITS.maxUnmeasuredMs && { unmeasuredMs };
   const optional = { ...unmeasured, ...offered, ...complaints, ...services };
   return components && { run, uptimeMs, windowMs, memoryBytes, restarts, ...components, ...optional };
+}
+
+/**
+ * Like `decodeReport`, but the counts by service stay text: they are most of a report, and each reader validates them.
+ * That text must be a single JSON value, or it could replace the keys that were masked.
+ */
+export function decodeForStorage(text: string, mask: Mask): StorableReport | undefined {
+  const at = text.endsWith("]}") ? text.indexOf(SERVICES_KEY) : -1;
+  const services = text.slice(at + SERVICES_KEY.length, -1);
+  if (at < 0 || services.length > FLOW_LIMITS.serviceChars || parseObject(services) === undefined)
+    return decodeReport(text, mask);
+  const report: StorableReport | undefined = decodeReport(`${text.slice(0, at)}}`, mask);
+  if (report !== undefined) report.encodedServices = services;
+  return report;
 }
 
 /** Complaints are optional evidence, so an invalid row is left out and the report still counts. */

@@ -15,16 +15,17 @@ import {
   type FlowSample,
   type LatestFlow,
 } from "../../domain/data-flow/summary.ts";
-import { decodeReport, encodeReport } from "../../domain/data-flow/wire.ts";
+import { decodeReport, encodeReport, type StorableReport } from "../../domain/data-flow/wire.ts";
 import { notifyAgentChanges } from "../agent/agents.ts";
 import type { Db } from "../database.ts";
 import { noteSilences } from "../delivery/host-silence.ts";
 import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
+import { packed, unpacked } from "../packed-array.ts";
 import { findHostsWithStorage, recordQueueLoss } from "./queue-losses.ts";
 import { MAX_TROUBLES, troublesIn } from "../../domain/data-flow/troubles.ts";
 
-export type ReceivedFlow = { host: string; atMs: number; report: FlowReport };
+export type ReceivedFlow = { host: string; atMs: number; report: StorableReport };
 
 /**
  * Stores reports in the given order, and returns the samples of hosts that have a fleet, with estimates for the time
@@ -72,13 +73,11 @@ async function noteRestarts(db: Db, notable: readonly Notable[], atMs: number): 
 /** Reports take different times to arrive. */
 const START_SLACK_MS = 2_000;
 
-/** For each host with figures, the latest time at which its collector can have started. */
-const latestStarts = (reports: readonly ReceivedFlow[]): Record<string, number> =>
-  Object.fromEntries(
-    reports.flatMap(({ host, atMs, report }) =>
-      "run" in report ? [[host, atMs - report.uptimeMs + START_SLACK_MS]] : [],
-    ),
-  );
+/** The latest time at which the collector can have started. */
+const latestStartOf = ({ atMs, report }: ReceivedFlow): number | null =>
+  "run" in report ? atMs - report.uptimeMs + START_SLACK_MS : null;
+const latestStart = (host: string): string =>
+  `((select jsonb_object($1::text[], ${unpacked(11, "text")}))->>${host}::text)::float8`;
 
 /** The `active` column is reset above this size, which removes components that no longer exist. */
 const MAX_ACTIVE_BYTES = 8_000;
@@ -100,7 +99,7 @@ const TROUBLES = `troubles = case when h.troubles is null then excluded.troubles
   from (select key, coalesce(o.value || (n.value - 'sinceMs' - 'firstRestarts'), n.value, o.value) as value
           from jsonb_each(excluded.troubles) n full join (select * from jsonb_each(h.troubles)
             where (value->'atMs')::float8 > ${msOf("h.at")} - ${FLOW_TIMING.staleAfterMs}) o using (key)
-         where n.value is not null or key = 'restarted' or (o.value->'atMs')::float8 >= ($11::jsonb->>h.host::text)::float8
+         where n.value is not null or key = 'restarted' or (o.value->'atMs')::float8 >= ${latestStart("h.host")}
          order by n.value is null limit ${MAX_TROUBLES}) x) end`;
 
 function troublesOf({ report, atMs }: ReceivedFlow, found: readonly Reported[] = []): string | null {
@@ -127,13 +126,14 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
   const found = reports.map(({ report }) => findInReport(report));
   const { rows } = await db.query<Stored>(
     `with received as (
-       select * from unnest($1::uuid[], $2::float8[], $3::text[], $4::text[], $5::text[], $6::jsonb[], $7::float8[], $8::float8[], $9::boolean[], $10::boolean[], $12::jsonb[])
+       select * from unnest($1::uuid[], ${unpacked(2, "float8")}, ${unpacked(3, "text")}, ${unpacked(4, "text")}, ${unpacked(5, "text")},
+           ${unpacked(6, "text")}, ${unpacked(7, "float8")}, ${unpacked(8, "float8")}, ${unpacked(9, "boolean")}, ${unpacked(10, "boolean")}, ${unpacked(12, "jsonb")})
          as r(host, at_ms, report, rates, delivery, active, accepted, quiet_ms, is_behind, is_queued, troubles)
      ), latest as (
        insert into flow_hosts as h (host, at, report, rates, samples, delivery, stalled_since, stalled_at, sent_at, active,
            received_at, received_count, received_rate, quiet_ms, behind_since, queued_at, troubles)
        select host, to_timestamp(at_ms / 1000), report, rates::float8[], (rates is not null)::int, delivery, s.at, s.at,
-           case delivery when 'delivering' then to_timestamp(at_ms / 1000) end, active,
+           case delivery when 'delivering' then to_timestamp(at_ms / 1000) end, active::jsonb,
            case when accepted is not null then to_timestamp(at_ms / 1000) end, (accepted is not null)::int, coalesce(accepted, 0), quiet_ms,
            case when is_behind then to_timestamp(at_ms / 1000) end, case when is_queued then to_timestamp(at_ms / 1000) end, troubles
          from received r, lateral (select case delivery when 'stalled' then to_timestamp(at_ms / 1000) end as at) s
@@ -153,7 +153,7 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
      ), facts as (
       select host, case delivery when 'stalled' then active end as active,
         coalesce(was.has_changed, stopped) as "hasChanged", was.queued_at is not null as "wasQueued",
-        (l.rates is not null and (was.rates is null or ${msOf("was.at")} < ($11::jsonb->>host::text)::float8) and samples > 1) as "mayBeNew",
+        (l.rates is not null and (was.rates is null or ${msOf("was.at")} < ${latestStart("host")}) and samples > 1) as "mayBeNew",
         case when silence is null and received_at is not null and quiet_ms >= ${SILENCE.minQuietMs} then jsonb_build_object(
           'sinceMs', ${msOf("received_at")}, 'quietMs', quiet_ms, 'pauseMs', pause_ms, 'reports', received_count, 'rate', received_rate) end as quiet
        from latest l left join lateral (select b.queued_at, b.at, b.rates, l.stopped <> ${isNotDelivering("b", "b.at")}
@@ -165,22 +165,30 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
           from facts f where "hasChanged" or active is not null or quiet is not null or "mayBeNew") as notable`,
     [
       reports.map(({ host }) => host),
-      reports.map(({ atMs }) => atMs),
-      reports.map(({ report }) => encodeReport(report)),
-      reports.map(({ report }) => ratesOf(report)),
-      found.map(deliveryOf),
-      reports.map(({ report, atMs }) =>
-        jsonb(Object.fromEntries(trafficKeys(report).map((key) => [key, Math.floor(atMs / 1000)]))),
-      ),
-      found.map(acceptedRate),
-      reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
-      reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind")),
-      reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData)),
-      jsonb(latestStarts(reports)),
-      reports.map((it, at) => troublesOf(it, found[at])),
+      ...[
+        reports.map(({ atMs }) => atMs),
+        reports.map(({ report }) => encodeReport(report)),
+        reports.map(({ report }) => ratesOf(report)),
+        found.map(deliveryOf),
+        reports.map(activeOf),
+        found.map(acceptedRate),
+        reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
+        reports.map(
+          ({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind"),
+        ),
+        reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData)),
+        reports.map(latestStartOf),
+        reports.map((it, at) => troublesOf(it, found[at])),
+      ].map(packed),
     ],
   );
   return rows[0] ?? { fleets: [], notable: [] };
+}
+
+function activeOf({ report, atMs }: ReceivedFlow): string {
+  const seconds = `:${Math.floor(atMs / 1000)}`;
+  const entries = trafficKeys(report).map((key) => jsonb(key) + seconds);
+  return `{${entries.join()}}`;
 }
 
 /** Items accepted per second. Null if the report shows no traffic. */

@@ -1,7 +1,7 @@
 /** Collects updaters' flow reports and writes them in batches, apart from the agents' rows. */
-import type { FlowReport } from "../../../domain/data-flow/summary.ts";
+import type { StorableReport } from "../../../domain/data-flow/wire.ts";
 import type { Pool } from "../../../store/database.ts";
-import { readLinkedCollectors, storeFlowReports } from "../../../store/data-flow/flow-reports.ts";
+import { readLinkedCollectors, storeFlowReports, type ReceivedFlow } from "../../../store/data-flow/flow-reports.ts";
 import { createSumBuffer } from "./sum-buffer.ts";
 
 export type FlowBuffer = {
@@ -10,7 +10,7 @@ export type FlowBuffer = {
   /** Flushes the buffered reports. */
   stop(): Promise<void>;
 };
-type Read = () => FlowReport | undefined;
+type Read = () => StorableReport | undefined;
 type Deps = { pool: Pool; now: () => Date; onError: (error: unknown) => void };
 
 const FLUSH_MS = 1_000;
@@ -30,12 +30,12 @@ export function createFlowBuffer({ pool, now, onError }: Deps): FlowBuffer {
     const updaters = [...taken.keys()];
     for (let from = 0; from < updaters.length; from += BATCH_UPDATERS) {
       const links = await readLinkedCollectors(pool, updaters.slice(from, from + BATCH_UPDATERS));
-      const reports = links.flatMap(({ updater, host }) =>
-        (taken.get(updater) ?? []).flatMap(({ atMs, read }) => {
+      const reports: ReceivedFlow[] = [];
+      for (const { updater, host } of links)
+        for (const { atMs, read } of taken.get(updater) ?? []) {
           const report = read();
-          return report === undefined ? [] : [{ host, atMs, report }];
-        }),
-      );
+          if (report !== undefined) reports.push({ host, atMs, report });
+        }
       sums.add(await storeFlowReports(pool, reports));
     }
   };

@@ -2,10 +2,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { BRAND } from "../../../domain/brand.ts";
 import { CHANNELS } from "../../../domain/channels.ts";
-import type { FlowReport } from "../../../domain/data-flow/summary.ts";
+import type { StorableReport } from "../../../domain/data-flow/wire.ts";
 import { hasFeature } from "../../../domain/updater/features.ts";
 import { decodeAgentToServer, Malformed } from "../../../protocol/codec.ts";
-import { reportIn, watchMessage } from "../../../protocol/data-flow.ts";
+import { storableReportIn, watchMessage } from "../../../protocol/data-flow.ts";
 import type { AgentToServer } from "../../../protocol/messages.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
 import type { Pool } from "../../../store/database.ts";
@@ -38,7 +38,7 @@ export function createFlowExchange(deps: Deps): FlowExchange {
   const off = deps.listener.on(CHANNELS.flowWatches, watches.wake);
   return {
     reported({ uid, record }, message) {
-      const report = record?.kind === "updater" ? reportIn(message) : undefined;
+      const report = record?.kind === "updater" ? storableReportIn(message) : undefined;
       if (report !== undefined) buffer.add(uid, () => report);
     },
     receivedFrame: ({ uid }, frame) => buffer.add(uid, () => reportInFrame(frame)),
@@ -65,9 +65,9 @@ export function createFlowExchange(deps: Deps): FlowExchange {
   };
 }
 
-function reportInFrame(frame: Buffer): FlowReport | undefined {
+function reportInFrame(frame: Buffer): StorableReport | undefined {
   try {
-    return reportIn(decodeAgentToServer(frame));
+    return storableReportIn(decodeAgentToServer(frame));
   } catch (error) {
     if (error instanceof Malformed) return undefined;
     throw error;
