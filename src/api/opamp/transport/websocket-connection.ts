@@ -134,6 +134,11 @@ export class WebSocketConnection extends Connection {
     return false;
   }
 
+  override setSuspended(isSuspended: boolean): void {
+    if (isSuspended) this.ws.pause();
+    else this.ws.resume();
+  }
+
   ping(): void {
     if (this.mayWrite()) this.ws.ping();
   }
