@@ -210,7 +210,14 @@ function needOfRollout({
   if (state !== "waiting_approval") return [];
   const who = approval === "two_person" ? "two operators" : "one operator";
   const says = `waiting for approval${wave === null ? "" : ` of wave "${wave}"`} (${who})`;
-  return [{ ...it, kind: "approval", says, todo: `approve the wave: myrctl rollouts approve ${fleet}/${n}` }];
+  return [
+    {
+      ...it,
+      kind: "approval",
+      says,
+      todo: `if status lists no problem, approve the wave: myrctl rollouts approve ${fleet}/${n}`,
+    },
+  ];
 }
 
 /** Covers both a rejected commit and an unreadable repository, for which there is no rejected commit to name. */

@@ -3,15 +3,16 @@ import { expect, test } from "vitest";
 import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
+import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { readIncidentBrief } from "../../src/store/problems/briefs.ts";
 import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";
 import { mentioning } from "../support/mentioning.ts";
 import { badAdvice, listedTwice } from "./oracle/problems.ts";
 import { useDatabase, type Database } from "./support/database.ts";
-import { APPROVED, must } from "./support/examples.ts";
+import { APPROVED, must, UNGATED } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { expectSameMessage } from "./support/messages.ts";
-import { objectsOf, withChange } from "./support/repository.ts";
+import { EDGE, objectsOf, withChange } from "./support/repository.ts";
 import { readViews } from "./support/views.ts";
 import { World } from "./support/world.ts";
 
@@ -38,6 +39,11 @@ const scraping = (error?: string): Partial<FlowSummary> => ({
     rows: [{ kind: "receiver", id: "prometheus", type: "log", key: "a", count: 2, ...(error && { error }) }],
   },
 });
+
+const listening = (port: number) => ({
+  receivers: { otlp: { protocols: { grpc: { endpoint: `0.0.0.0:${port}` } } } },
+});
+const busy = { ...WELL, offered: { ports: [{ port: 4317, isLoopback: false, local: 0, remote: 2 }] } };
 
 async function run(reportOf: (host: Host) => Partial<FlowSummary>, minutes = 4): Promise<void> {
   for (const host of world.hosts) host.reports = () => reportOf(host);
@@ -105,7 +111,9 @@ test("a host that goes offline during its update names the rollout that waits fo
   await change();
   await world.setConnected(must(world.hosts.find(isChanged)), false);
   await run(() => WELL, 2);
-  expect(await problems()).toMatchObject([{ kind: "host_offline", rollout: { n: world.newest?.n } }]);
+  expect(await problems()).toMatchObject([
+    { kind: "host_offline", severity: "error", rollout: { n: world.newest?.n } },
+  ]);
 });
 
 test("an outage and the hold that it causes are one problem, without a rollback", async () => {
@@ -132,10 +140,6 @@ test("a canary that complains is one problem, and the oracle finds a second entr
 });
 
 test("a change that closes a port in use is held as the plan predicts, and every message names the port", async () => {
-  const listening = (port: number) => ({
-    receivers: { otlp: { protocols: { grpc: { endpoint: `0.0.0.0:${port}` } } } },
-  });
-  const busy = { ...WELL, offered: { ports: [{ port: 4317, isLoopback: false, local: 0, remote: 2 }] } };
   world = await World.create(database, { hosts: 2, hasFlow: true });
   await world.commit({ sections: listening(4317) });
   await run(() => busy);
@@ -191,4 +195,189 @@ test("the advised abort leaves one entry", async () => {
   await world.control("abort");
   await run(() => WELL, 2);
   expect(await problems()).toMatchObject([{ kind: "held" }]);
+});
+
+const counting = (...names: string[]): Partial<FlowSummary> => ({
+  ...WELL,
+  services: {
+    attributes: [],
+    groups: [
+      {
+        signal,
+        exporters: ["debug"],
+        rest: 0,
+        unnamed: 0,
+        counts: names.map((name) => ({ name, count: name === "audit" ? 30 : 2_970, pauseMs: 2_000 })),
+      },
+    ],
+  },
+});
+const LIMITED: Partial<FlowSummary> = {
+  receivers: [{ id: "otlp", signal, accepted: 1_000, refused: 2_000 }],
+  processors: [{ id: "memory_limiter", signal, incoming: 3_000, outgoing: 1_000 }],
+  exporters: [{ id: "debug", signal, sent: 1_000, failed: 0, queueSize: 0, queueCapacity: 0 }],
+};
+const shown = async () => (await readViews(database.pool, must(world.newest), now())).api;
+
+test.each([
+  ["401", WELL, REJECTED],
+  ["4317", busy, { ...WELL, offered: { ports: [] } }],
+  ["audit", counting("shop", "audit"), counting("shop")],
+  ["memory_limiter", WELL, LIMITED],
+])(
+  "without a gate, a canary's loss (%s) names its rollout and advises a rollback, and holds nothing",
+  async (cause, before, after) => {
+    const reportOf = (host: Host) => (isChanged(host) ? after : before);
+    const service = { pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } };
+    world = await World.create(database, { hosts: 3, hasFlow: true });
+    await world.commit({ sections: { ...listening(4317), service } });
+    await run(reportOf, 6);
+    await world.commit({ batch: CHANGED, sections: { ...listening(4319), service }, policy: APPROVED });
+    expect((await shown()).advice.primary).not.toBe("approve");
+    await run(reportOf, cause === "audit" ? 4 : 2);
+    const [all, api] = [await problems(), await shown()];
+    const entry = {
+      severity: "critical",
+      headline: mentioning(cause),
+      rollout: { n: api.n },
+      action: { control: "rollback" },
+    };
+    expect(all).toMatchObject([entry]);
+    expect(api).toMatchObject({
+      state: "waiting_approval",
+      problems: all,
+      delivery: { verdict: "losing" },
+      advice: { controls: ["rollback", "abort"], primary: "rollback" },
+    });
+    expect([
+      ...badAdvice(
+        { ...api, problems: [], waitsFor: "server", advice: { controls: [], primary: "approve" } },
+        false,
+        true,
+      ),
+    ]).toHaveLength(1);
+    const { rows } = await database.pool.query(
+      "select data from notifications where kind = 'approval_needed' order by id",
+    );
+    expect(describeNotification("approval_needed", rows.at(-1).data)).toMatchObject({
+      title: mentioning(cause),
+      todo: mentioning(must(all[0]).action.text),
+    });
+    expect(JSON.stringify(rows)).not.toContain("tenant-7");
+    await world.control("approve");
+    await run(reportOf);
+    expect([world.newest?.state, await problems()]).toMatchObject(["succeeded", [{ ...entry, hosts: { length: 3 } }]]);
+    await world.control("rollback");
+    await run(reportOf, 2);
+    expect((await status()).severity).toBe("waiting");
+  },
+);
+
+test("without a gate, an approval is advised only while the canary delivers, and an outage is not blamed on it", async () => {
+  await start();
+  await world.commit({ batch: CHANGED, policy: APPROVED });
+  const advised = [];
+  for (const report of [WELL, REJECTED, WELL]) {
+    await run(() => report);
+    advised.push((await problems()).map(({ kind, action }) => [kind, action.control]));
+  }
+  expect(advised).toEqual([
+    [["approval", "approve"]],
+    [
+      ["export_failing", null],
+      ["approval", null],
+    ],
+    [["approval", "approve"]],
+  ]);
+});
+
+test("without a gate, a second commit does not make a loss the norm, and a fix ends its entry", async () => {
+  await start();
+  const advised = [];
+  for (const batch of [102, 103, 104]) {
+    await world.commit({ batch, policy: APPROVED });
+    await run(({ config }) => ([102, 103].includes(config?.batch ?? 0) ? REJECTED : WELL));
+    advised.push((await problems()).map(({ action }) => action.control));
+  }
+  expect(advised).toEqual([["rollback"], ["rollback"], ["approve"]]);
+});
+
+test("a wave that waits for an offline host without a limit is an error", async () => {
+  await start();
+  await world.setConnected(must(world.hosts[3]), false);
+  await world.commit({ batch: CHANGED, policy: { ...UNGATED, offline: { action: "wait" } } });
+  await run(() => WELL);
+  expect(await problems()).toMatchObject([
+    { kind: "host_offline", severity: "error", rollout: { n: world.newest?.n } },
+  ]);
+});
+
+test("a refusing memory limiter is named", async () => {
+  await start();
+  await run(() => LIMITED, 2);
+  expect(await problems()).toMatchObject([{ kind: "data_refused", headline: mentioning("memory_limiter") }]);
+});
+
+/** One host for each fleet, in order. The result gives a host's report while its exporter fails. */
+async function startFleets(fleets: [fleet: string, exporter: string, endpoint: string][]) {
+  world = await World.create(database, { hosts: fleets.map(([fleet]) => fleet), hasFlow: true });
+  await world.push({
+    fleets: fleets.map(([fleet, id, endpoint]) => ({
+      ...EDGE,
+      fleet,
+      sites: [fleet],
+      sections: {
+        ...listening(4317),
+        exporters: { debug: {}, [id]: { endpoint } },
+        service: { pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: [id] } } },
+      },
+    })),
+  });
+  await run(() => WELL, 2);
+  return (host: Host, error?: string) => ({
+    ...WELL,
+    exporters: must(sending(0, error).exporters).map((it) => ({
+      ...it,
+      id: must(fleets[world.hosts.indexOf(host)])[1],
+    })),
+  });
+}
+
+test.each(["h2:4317", "gateway.example:4317"])(
+  "a dead gateway at %s leads the entry of its senders, for those who may see it",
+  async (address) => {
+    const failing = await startFleets([
+      ["edge", "otlp_grpc", address],
+      ["gateway", "otlp_http", "https://a.example"],
+      ["other", "otlp_http", "https://b.example"],
+    ]);
+    await world.setConnected(must(world.hosts[1]), false);
+    const { since } = must((await problems())[0]);
+    await run(failing, 2);
+    expect(await problems()).toMatchObject([
+      { kind: "host_offline", severity: "critical", fleets: ["gateway", "edge"], since },
+      { fleets: ["other"] },
+    ]);
+    expect((await status({}, ["edge"])).problems).toMatchObject([{ kind: "export_failing", fleets: ["edge"] }]);
+    expect((await status({}, ["gateway"])).problems).toMatchObject([{ fleets: ["gateway"], hosts: { length: 1 } }]);
+    await run((host) => failing(host, ERROR), 2);
+    expect(await problems()).toHaveLength(3);
+  },
+);
+
+test("fleets that fail at one destination without an error are one problem, which shows no credentials", async () => {
+  await run(
+    await startFleets([
+      ["edge", "otlp_http", "https://ada:hunter2@a.example:9090/w"],
+      ["shop", "otlp_http/2", "https://a.example:9090/w"],
+      ["other", "otlp_http", "https://b.example"],
+    ]),
+    2,
+  );
+  const all = await problems();
+  expect(all).toMatchObject([
+    { fleets: ["edge", "shop"], evidence: [mentioning("a.example:9090")] },
+    { fleets: ["other"] },
+  ]);
+  expect(JSON.stringify(all)).not.toContain("hunter2");
 });

@@ -33,7 +33,7 @@ import { markMoved, markTested, readStreams } from "../../store/data-flow/flow-s
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { measureServices } from "./measure-services.ts";
-import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "./prepare-flow-checks.ts";
+import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../../store/data-flow/prepare-checks.ts";
 import { watchHosts } from "./start-flow-checks.ts";
 import { serviceKey, type ServiceResult } from "../../domain/data-flow/services/result.ts";
 import {

@@ -8,23 +8,26 @@ import {
   wasFailing,
   HISTORY_MS,
 } from "../../domain/data-flow/gate/baseline.ts";
-import { chooseBaseline } from "../../domain/data-flow/gate/choose-baseline.ts";
+import { chooseBaseline, type EarlierCheck } from "../../domain/data-flow/gate/choose-baseline.ts";
 import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { startCheck } from "../../domain/data-flow/gate/flow-check.ts";
 import { reportEveryMs } from "../../domain/data-flow/gate/flow-policy.ts";
 import type { Db } from "../../store/database.ts";
 import { readAccepted } from "../../store/data-flow/catch-up-flow.ts";
-import { insertChecks, readHostPasts } from "../../store/data-flow/flow-checks.ts";
+import { insertChecks, readHostPasts, type NewCheck } from "../../store/data-flow/flow-checks.ts";
 import {
   dropComparisonHosts,
   findComparisonHosts,
   insertComparisonHosts,
+  type ComparisonHost,
   type WaveName,
 } from "../../store/data-flow/comparison-hosts.ts";
 import { readFlowSamples, readLatestFlow } from "../../store/data-flow/flow-reports.ts";
 import { watchFlow } from "../../store/data-flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 import { forgetServicePasts } from "../../store/data-flow/flow-services.ts";
+import { OBSERVATION } from "../../domain/data-flow/delivery/observation.ts";
+import { chooseObserved, insertObservations } from "../../store/delivery/observations.ts";
 
 export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>
   watchFlow(db, hosts, { forMs: 60_000, everyMs });
@@ -32,10 +35,14 @@ export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): P
 /** A long history costs four times as much to read, so only the first wave gets one. */
 const pastMs = (wave: number | null): number => (wave === 0 ? HISTORY_MS : BASELINE_MS);
 
-/** Call it in the transaction that began these forward attempts. */
-export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
-  const policy = row.policy.dataFlow;
-  if (policy === undefined || hosts.length === 0) return;
+/** `observed`: earlier checks that the gate does not know. */
+async function newChecks(
+  tx: Db,
+  row: RolloutRow,
+  hosts: readonly string[],
+  now: Date,
+  observed?: ReadonlyMap<string, EarlierCheck | null>,
+): Promise<NewCheck[]> {
   const nowMs = now.getTime();
   const history = await readFlowSamples(tx, hosts, nowMs - pastMs(row.wave));
   const latest = await readLatestFlow(tx, hosts);
@@ -46,7 +53,7 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
     const measured = baselineOf(history.get(host) ?? [], nowMs, past?.unchangedFromMs ?? -Infinity);
     // The change may bring the metrics back, and a total loss needs no baseline.
     const fresh = measured ?? (latest.has(host) ? NO_BASELINE : undefined);
-    const baseline = past && chooseBaseline(fresh, past, nowMs);
+    const baseline = past && chooseBaseline(fresh, { ...past, earlier: observed?.get(host) ?? past.earlier }, nowMs);
     return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host), accepted?.get(host)) };
   });
   await forgetServicePasts(
@@ -54,6 +61,31 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
     row,
     hosts.filter((it) => pasts.get(it)?.earlier?.baseline?.services !== undefined),
   );
+  return checks;
+}
+
+async function startObservations(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
+  if (row.kind !== "change" || row.isRevert === true || row.wave === null) return;
+  const wave = { fleet: row.fleet, n: row.n, k: row.wave };
+  const observed = await chooseObserved(tx, wave, hosts);
+  if (observed.size === 0) return;
+  const checks = await newChecks(tx, row, [...observed.keys()], now, observed);
+  const like = checks.flatMap(({ baseline }) => baseline ?? []);
+  await insertObservations(
+    tx,
+    wave,
+    checks,
+    await chooseComparisonHosts(tx, wave, OBSERVATION.comparisonHosts, like, now),
+    now,
+  );
+}
+
+/** Call it in the transaction that began these forward attempts. */
+export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
+  const policy = row.policy.dataFlow;
+  if (hosts.length === 0) return;
+  if (policy === undefined) return startObservations(tx, row, hosts, now);
+  const checks = await newChecks(tx, row, hosts, now);
   await insertChecks(tx, row, checks, now);
   if (row.wave === null) return;
   const wave = { fleet: row.fleet, n: row.n, k: row.wave };
@@ -61,7 +93,11 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   const watched = checks.filter(({ check }) => check.state === "checking");
   const like = checks.flatMap(({ baseline }) => baseline ?? []);
   if (like.length > 0 && left <= MAX_COMPARISON_HOSTS / 2)
-    await addComparisonHosts(tx, wave, MAX_COMPARISON_HOSTS - left, like, now);
+    await insertComparisonHosts(
+      tx,
+      wave,
+      await chooseComparisonHosts(tx, wave, MAX_COMPARISON_HOSTS - left, like, now),
+    );
   await watchHosts(
     tx,
     watched.map(({ host }) => host),
@@ -69,16 +105,20 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   );
 }
 
-async function addComparisonHosts(
+async function chooseComparisonHosts(
   tx: Db,
   wave: WaveName,
   count: number,
   like: readonly Baseline[],
   now: Date,
-): Promise<void> {
+): Promise<ComparisonHost[]> {
   const fromMs = now.getTime();
   // Read extra candidates, because some have no traffic.
-  const candidates = await findComparisonHosts(tx, wave, { like, now, limit: 5 * MAX_COMPARISON_HOSTS });
+  const candidates = await findComparisonHosts(tx, wave, {
+    like,
+    now,
+    limit: 5 * (count > OBSERVATION.comparisonHosts ? MAX_COMPARISON_HOSTS : count),
+  });
   const history = await readFlowSamples(
     tx,
     candidates.map(({ host }) => host),
@@ -92,5 +132,5 @@ async function addComparisonHosts(
   });
   // An idle host shows nothing until the senders of a restarted host move to it.
   const idleLast = comparisonHosts.toSorted((a, b) => Number(hadTraffic(b.baseline)) - Number(hadTraffic(a.baseline)));
-  await insertComparisonHosts(tx, wave, idleLast.slice(0, count));
+  return idleLast.slice(0, count);
 }

@@ -1,4 +1,5 @@
 /** The page that a browser gets when sign-in fails. It needs no script, and every value in it is escaped. */
+import { capitalize } from "../../domain/plural.ts";
 
 export type SignInProblem = {
   title: string;
@@ -20,7 +21,7 @@ export const signInProblemPage = (it: SignInProblem): string => `<!doctype html>
 <main>
 <p class="product">Myriarch</p>
 <h1>${escape(it.title)}</h1>
-<p>${escape(it.detail.charAt(0).toUpperCase() + it.detail.slice(1))}.</p>
+<p>${escape(capitalize(it.detail))}.</p>
 <p>${it.again === undefined ? "" : `<a class="primary" href="${escape(it.again)}">Sign in again</a> `}<a href="/">Go to the home page</a></p>
 <p class="faint">Error <code>${escape(it.code)}</code>, request <code>${escape(it.requestId)}</code></p>
 </main>

@@ -1,4 +1,5 @@
 /** Turns every API error into RFC 9457 `application/problem+json` with its stable code. */
+import { capitalize } from "../../domain/plural.ts";
 import { randomUUID } from "node:crypto";
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -130,8 +131,7 @@ const TITLES: Partial<Record<ErrorCode, string>> = {
   upload_unfinished: "Upload incomplete",
 };
 /** By default, `reason_required` → `Reason required`. */
-const titleOf = (code: ErrorCode): string =>
-  TITLES[code] ?? code.charAt(0).toUpperCase() + code.slice(1).replaceAll("_", " ");
+const titleOf = (code: ErrorCode): string => TITLES[code] ?? capitalize(code).replaceAll("_", " ");
 /** The URL without its query string, which may contain a login link or a token. */
 const pathOf = (request: FastifyRequest): string => request.url.split("?")[0] ?? "/";
 

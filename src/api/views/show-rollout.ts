@@ -180,6 +180,8 @@ async function readDetail(
   const facts = { ...effectFacts(it, byWave, expected), untouched, drops: { allowances, hosts: hosts.length } };
   const buttons = controlButtons(it.control, facts, principal, signIn);
   const groups = groupCauses(ends, mayOf(it.control));
+  const delivery = await readDelivery(pool, it);
+  const stopped = await readStopped(pool, it, { groups, delivery });
   return {
     ...(await showSummary(it, { pool, temporalLinks, now }, await readServerWait(pool))),
     policy: it.policy.name,
@@ -187,7 +189,8 @@ async function readDetail(
     onThreshold: it.policy.onThreshold,
     ...(it.finishedAt === null &&
       it.ending === null && { updatedOffline: (await readTroubles(pool, it))?.offline ?? 0 }),
-    ...(await showDelivery(pool, it, now)),
+    ...(delivery && { delivery }),
+    ...(await showProblemsOf(pool, stopped, now)),
     ...(await showRolloutLoss(pool, it)),
     ...(await showFlowGate(pool, it)),
     ...(await showImpact(pool, it, allowances, flows)),
@@ -214,7 +217,7 @@ async function readDetail(
       };
     }),
     controls: CONTROL_NAMES.flatMap((name) => buttons.filter((button) => button.name === name)),
-    advice: advise(it.control, signsOf(await readStopped(pool, it, groups))),
+    advice: advise(it.control, signsOf(stopped)),
     groups,
     ...(await showUnresolved(pool, it)),
     noWayBack,
@@ -226,12 +229,10 @@ async function readDetail(
  */
 const MAX_LIVE_HOSTS = 1_000;
 
-async function showDelivery(pool: Pool, it: RolloutDetail, now: Date): Promise<Pick<Detail, "delivery" | "problems">> {
+async function readDelivery(pool: Pool, it: RolloutDetail): ReturnType<typeof readRolloutDelivery> {
   const { kind, state, counts } = it;
   const isBusy = (state === "running" || state === "rolling_back") && counts.succeeded > MAX_LIVE_HOSTS;
-  const delivery =
-    kind === "catch_up" || counts.succeeded === 0 || isBusy ? undefined : await readRolloutDelivery(pool, it);
-  return { ...(delivery && { delivery }), ...(await showProblemsOf(pool, it, delivery?.verdict === "losing", now)) };
+  return kind === "catch_up" || counts.succeeded === 0 || isBusy ? undefined : await readRolloutDelivery(pool, it);
 }
 
 async function showFlowGate(pool: Pool, it: RolloutDetail): Promise<Pick<Detail, "checksDataFlow" | "forecasts">> {

@@ -71,7 +71,10 @@ export async function showStatus(
   const problems = [
     ...own,
     ...others.filter((it) => it.kind !== "held" || !isListed(it.subject)),
-    ...problemsOfStalls(await readStalls(pool), active),
+    ...problemsOfStalls(
+      await readStalls(pool),
+      active.filter(({ fleet }) => !own.some((it) => it.kind === "host_offline" && it.rollout?.fleet === fleet)),
+    ),
   ]
     .filter((it) => query.agent === undefined || it.hosts.some(({ uid }) => uid === host?.uid))
     .toSorted(worstFirst);
@@ -101,12 +104,12 @@ async function readOtherProblems(
     return todo === null ? [] : problemOfInstalls(it, todo);
   });
   // Issues can quote the files of any fleet.
-  const rejected = scope === null && git.errorCode === "invalid_revision" ? git.seenCommit : null;
-  const issues = rejected === null ? [] : await readIssues(pool, rejected);
+  const rejected = git.errorCode === "invalid_revision" ? git.seenCommit : null;
+  const issues = rejected === null || scope !== null ? [] : await readIssues(pool, rejected);
   const notices = scope === null ? await countNotices(pool, now) : 0;
   return [
     ...problemsOfNeeds(needsOf({ ...facts, programs: await countPrograms(pool, scope) })).map((it) =>
-      withGitErrors(it, issues),
+      withGitErrors(it, rejected, issues),
     ),
     ...installs,
     ...(notices === 0 ? [] : [problemOfNotices(notices)]),

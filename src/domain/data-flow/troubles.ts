@@ -17,6 +17,8 @@ export type Trouble = {
   firstRestarts?: number;
   share: number;
   error?: string | null;
+  /** The memory limiter that makes a receiver refuse. */
+  limiter?: string;
   queueFill?: number | null;
   complaint?: Pick<Complaint, "type" | "key">;
   sinceMs: number;
@@ -37,6 +39,9 @@ function stateOf(it: Reported, found: readonly Reported[]): Trouble["is"] | unde
   return it.measured === 0 && hasData(it) ? "waiting" : undefined;
 }
 
+export const refusingLimiter = (found: readonly Reported[]): string | undefined =>
+  found.find(({ site, result }) => site.kind === "processor" && result === "lost" && isLimiter(site.id))?.site.id;
+
 /** Undefined if there are none. */
 export function troublesIn(
   report: FlowReport,
@@ -48,9 +53,19 @@ export function troublesIn(
     const is = stateOf(it, found);
     if (is === undefined) continue;
     const { error = null, queueFill = null } = it.details ?? {};
+    const limiter = it.site.kind === "receiver" && refusingLimiter(found);
     all.push([
       siteKey(it.site),
-      { site: it.site, is, share: it.measured === 0 ? 1 : lostShare(it), error, queueFill, sinceMs: atMs, atMs },
+      {
+        site: it.site,
+        is,
+        share: it.measured === 0 ? 1 : lostShare(it),
+        error,
+        queueFill,
+        ...(limiter && { limiter }),
+        sinceMs: atMs,
+        atMs,
+      },
     ]);
   }
   if ("run" in report && report.restarts > 0 && report.uptimeMs < STABLE_MS) {

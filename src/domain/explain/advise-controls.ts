@@ -2,6 +2,7 @@
  * The single source of the controls that are recommended to an operator. Only controls that `checkControl` accepts are
  * recommended.
  */
+import type { Verdict } from "../data-flow/delivery/observation.ts";
 import { checkControl, type ControlName, type ControlView, retriesRollback } from "../rollout/check-control.ts";
 import { heldBy, isForLoss, isHeld, type Holds } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
@@ -52,11 +53,25 @@ export type Signs = {
   isUnreachable?: boolean;
   /** A host was reverted for its data flow. `resume` would accept that loss. */
   hasLoss?: boolean;
+  /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. */
+  flow?: Verdict | "failing" | undefined;
 };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
 export type Advice = { controls: ControlName[]; primary: ControlName | null };
 
+const SPREADING: readonly ControlName[] = ["approve", "resume", "retry", "promote"];
+
 export function advise(view: ControlView, signs: Signs): Advice {
+  if (signs.flow === "harmful") {
+    const controls = (["rollback", "abort"] as const).filter(mayOf(view));
+    return { controls, primary: controls[0] ?? null };
+  }
+  const { controls, primary } = adviseByState(view, signs);
+  const mustWait = (signs.flow === "open" || signs.flow === "failing") && SPREADING.some((it) => it === primary);
+  return { controls, primary: mustWait ? null : primary };
+}
+
+function adviseByState(view: ControlView, signs: Signs): Advice {
   // A catch-up and a revert apply a known good state, so their fix is on the host, and a retry follows it.
   const isRetryFutile = signs.needsFix === true && view.kind === "change" && view.isRevert !== true;
   const canHelp = (control: ControlName): boolean =>

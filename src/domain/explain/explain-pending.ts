@@ -183,7 +183,9 @@ function waiting({ rollout, host }: Situation, what: string, waitsFor: "person" 
       ? `if the change cannot wait, myrctl rollouts skip-window ${name} --reason TEXT`
       : null;
   const todo =
-    waitsFor === "person" && rollout.may("approve") ? `approve the wave: myrctl rollouts approve ${name}` : skip;
+    waitsFor === "person" && rollout.may("approve")
+      ? `if status lists no problem, approve the wave: myrctl rollouts approve ${name}`
+      : skip;
   return { what: `${what}${awayNote(host)}`, next, waitsFor, todo };
 }
 

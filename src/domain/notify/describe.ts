@@ -13,7 +13,7 @@ import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
 import { WITHHELD_ADVICE, withheldText } from "../teams/violation.ts";
 import { actionText, causeText, isNamedIn, type Brief } from "../problems/brief.ts";
-import { plural } from "../plural.ts";
+import { capitalize, plural } from "../plural.ts";
 import { describeSpace, FREE_SPACE } from "../disk-space.ts";
 import { RESTORE_ACTIONS, suspectedReason } from "../restore/notice.ts";
 import { STALL_RULES, type StallEnd } from "./stalls.ts";
@@ -46,7 +46,6 @@ export const rolloutPath = ({ fleet, n }: { fleet: string; n: number }): string 
   `/#/rollouts/${encodeURIComponent(fleet)}/${n}`;
 const fleetPath = (fleet: string): string => `/#/fleets/${encodeURIComponent(fleet)}`;
 const scopeText = (fleet: string | null): string => (fleet === null ? "all fleets" : `fleet ${fleet}`);
-const upperFirst = (text: string): string => text.replace(/^./, (first) => first.toUpperCase());
 const short = (commit: string): string => commit.slice(0, 12);
 
 type Rules = { readonly [K in NotificationKind]: (data: NotificationData[K]) => Told };
@@ -72,10 +71,11 @@ const RULES: Rules = {
     todo: "The audit log lists every gate. If this was not intended, abort the rollouts of this commit and revert it.",
     path: "/#/audit",
   }),
-  approval_needed: ({ fleet, n, wave, people, until, dataFlow, forecasts = [], delivery }) => ({
+  approval_needed: ({ fleet, n, wave, people, until, dataFlow, forecasts = [], delivery, problem, firstStep }) => ({
     title: `Rollout ${n} of fleet ${fleet}: wave ${wave} is waiting for ${people === 2 ? "approval from two people" : "approval"}${delivery?.verdict === "losing" ? ", but updated hosts are not delivering data" : ""}`,
-    todo: `${delivery === undefined ? "" : `${delivery.message}. `}${forecasts.map((it) => `Effect on ${describeForecast(it)}. `).join("")}${dataFlow === undefined ? "" : `Data flow in wave ${dataFlow.wave}: ${summarizeWaveFlow(dataFlow).join(". ")}. `}Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${formatTime(until)}, or the rollout pauses`}.`,
+    todo: `${delivery === undefined ? "" : `${delivery.message}. `}${forecasts.map((it) => `Effect on ${describeForecast(it)}. `).join("")}${dataFlow === undefined ? "" : `Data flow in wave ${dataFlow.wave}: ${summarizeWaveFlow(dataFlow).join(". ")}. `}${firstStep ? `${actionText({ action: firstStep })}. If no problem shows, run` : "Run"} \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${formatTime(until)}, or the rollout pauses`}.`,
     path: rolloutPath({ fleet, n }),
+    ...(problem && ofProblem(problem, `Do not approve wave ${wave} of rollout ${fleet}/${n}`, showText({ fleet, n }))),
   }),
   threshold_reached: ({ fleet, n, reason, action, namesCause = false, advice, problem }) => ({
     title: namesCause
@@ -121,12 +121,12 @@ const RULES: Rules = {
   }),
   hosts_lost: (loss) => ({
     title: lossTitle(loss),
-    todo: `${upperFirst(LOSS_ADVICE[loss.cause])}. Hosts: ${hostNamesText(loss)}.`,
+    todo: `${capitalize(LOSS_ADVICE[loss.cause])}. Hosts: ${hostNamesText(loss)}.`,
     path: loss.cause === "removed" || loss.cause === "renamed" ? "/#/fleets" : fleetPath(loss.fleet),
   }),
   delivery_stopped: ({ fleet, since, losses, n, problem }) => ({
     title: `Fleet ${fleet} ${stoppedVerb(losses)}${originText(n)}: ${lossesText(losses)}`,
-    todo: `It began at ${formatTime(since)}. ${upperFirst(incidentAdvice(fleet, losses, n))}.`,
+    todo: `It began at ${formatTime(since)}. ${capitalize(incidentAdvice(fleet, losses, n))}.`,
     path: fleetPath(fleet),
     ...(problem &&
       ofProblem(

@@ -56,6 +56,9 @@ export type NotificationData = {
     dataFlow?: WaveFlow & { wave: string };
     forecasts?: readonly ForecastResult[];
     delivery?: RolloutDelivery;
+    problem?: Brief;
+    /** What is advised before the approval. */
+    firstStep?: Brief["action"];
   };
   threshold_reached: Advised & {
     fleet: string;

@@ -15,7 +15,7 @@ export const briefOf = ({ headline, extent, action }: Problem): Brief => ({
 export const causeText = ({ headline, extent }: Brief): string =>
   extent === "" ? headline : `${headline}. ${capitalize(extent)}`;
 
-export const actionText = ({ action: { text, command } }: Brief): string =>
+export const actionText = ({ action: { text, command } }: Pick<Brief, "action">): string =>
   command === null ? text : `${text}: \`${command}\``;
 
 /** Whether a reason says what the headline says. A headline may have another first letter. */

@@ -3,10 +3,12 @@ import type { TracedLoss } from "../data-flow/delivery/incident.ts";
 import { incidentAdvice, lossesText } from "../data-flow/describe/delivery.ts";
 import { isStop } from "../data-flow/gate/flow-check.ts";
 import { capitalize, listText, plural } from "../plural.ts";
-import { problemOfHosts, type Sizes } from "./of-hosts.ts";
+import { HELD_STATES } from "../rollout/phases.ts";
+import { withSenders } from "./join-senders.ts";
+import { entryOf, type Entry, type Sizes } from "./of-hosts.ts";
 import { problemOfRollout } from "./of-rollout.ts";
 import { advice, BARE, control, worstFirst, type Problem, type SymptomKind } from "./problem.ts";
-import type { StoppedRollout } from "./stopped-rollout.ts";
+import { isObservedHarm, type StoppedRollout } from "./stopped-rollout.ts";
 import { groupSymptoms, type Symptom } from "./symptoms.ts";
 
 /** `rollout`: the one with which the loss began, if it can be rolled back. */
@@ -17,33 +19,30 @@ export type FleetFacts = {
   incidents: readonly Incident[];
   sizes: Sizes;
 };
-type Entry = { problem: Problem; symptoms: readonly Symptom[] };
 
 export function problemsOfFleets({ symptoms, rollouts, incidents, sizes }: FleetFacts): Problem[] {
   let entries = [...groupSymptoms(symptoms)].flatMap(([id, own]) => entryOf(id, own, sizes));
   const stopped = new Set<string | undefined>(
-    rollouts.flatMap((it) => (it.control.state === "waiting_approval" ? [] : it.fleet)),
+    rollouts.flatMap((it) => (["paused", ...HELD_STATES].includes(it.control.state) ? it.fleet : [])),
   );
   // A fleet that follows a stopped one has no problem of its own.
   for (const it of rollouts.filter(({ awaitedLeader }) => !stopped.has(awaitedLeader)))
     entries = withRollout(entries, it, sizes);
   const unexplained = incidents.flatMap((it) => addIncident(entries, it));
-  return [...entries.map(withWaitingRollout), ...unexplained].toSorted(worstFirst);
+  return [...withSenders(entries, sizes).map(withWaitingRollout), ...unexplained].toSorted(worstFirst);
 }
 
 /** A running rollout has no entry of its own, so the offline host that it waits for names it. */
 function withWaitingRollout({ problem, symptoms }: Entry): Problem {
   const { fleet, awaitedBy: n } = symptoms.find(({ host }) => host.awaitedBy != null)?.host ?? {};
   if (fleet == null || n == null || problem.rollout !== null || problem.kind !== "host_offline") return problem;
-  const evidence = [
-    ...problem.evidence,
-    `rollout ${fleet}/${n} waits, because the host went offline during its update`,
-  ];
-  return { ...problem, rollout: { fleet, n }, evidence };
+  return {
+    ...problem,
+    severity: problem.severity === "critical" ? "critical" : "error",
+    headline: `${problem.headline}, so rollout ${fleet}/${n} waits`,
+    rollout: { fleet, n },
+  };
 }
-
-const entryOf = (id: string, symptoms: readonly Symptom[], sizes: Sizes): Entry[] =>
-  problemOfHosts(id, symptoms, sizes).map((problem) => ({ problem, symptoms }));
 
 /** A failed update can show as any of these. */
 const OF_UPDATES: readonly SymptomKind[] = [
@@ -66,7 +65,9 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
     trouble !== undefined &&
     findings.some(
       ({ site, details }) =>
-        (site.id === trouble.site.id && site.kind === trouble.site.kind) || details?.processor?.id === trouble.site.id,
+        ((site.id === null ? site.signal === trouble.site.signal : site.id === trouble.site.id) &&
+          site.kind === trouble.site.kind) ||
+        details?.processor?.id === trouble.site.id,
     );
   const isOutage = rollout.control.holds.data_flow?.flow === "outage" && problem.action.control === null;
   const outage = entries.find((it) => isOutage && it.symptoms.some((one) => hosts.has(one.host.uid) && isAtSite(one)));
@@ -89,6 +90,14 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
     )
       return rollout.control.state === "failed" || rollout.control.holds.no_evidence?.lacks === "update";
     if (it.kind.startsWith("update_") && problem.kind === "held" && troubled.has(it.host.uid)) return true;
+    // Updated hosts that are not observed have the same trouble.
+    if (
+      isObservedHarm(rollout) &&
+      it.host.fleet === rollout.fleet &&
+      rollout.control.updated > hosts.size &&
+      isAtSite(it)
+    )
+      return true;
     if (!hosts.has(it.host.uid)) return next.has(it.host.uid) && it.trouble !== undefined;
     // Trouble that outlasts a revert has another cause.
     if (reverted.has(it.host.uid))
@@ -107,6 +116,8 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
       sizes,
     );
   });
+  if (isObservedHarm(rollout))
+    problem.hosts.push(...new Set(symptoms.flatMap(({ host }) => (hosts.has(host.uid) ? [] : host))));
   return [...others, { problem, symptoms }];
 }
 

@@ -1,5 +1,5 @@
 /** Describes the symptoms of one cause as one problem. */
-import { causeOfError } from "../data-flow/describe/error-causes.ts";
+import { causeOfError, causeOfLimiter, type ErrorCause } from "../data-flow/describe/error-causes.ts";
 import { shareText } from "../data-flow/describe/findings.ts";
 import { headlineOf } from "../data-flow/describe/headline.ts";
 import { NO_AMOUNTS } from "../data-flow/finding.ts";
@@ -74,7 +74,24 @@ const ROWS: Record<SymptomKind, Row> = {
 /** The number of hosts in each fleet. */
 export type Sizes = ReadonlyMap<string | null, number>;
 
-export function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Problem[] {
+export type Entry = { problem: Problem; symptoms: readonly Symptom[] };
+
+export const entryOf = (id: string, symptoms: readonly Symptom[], sizes: Sizes): Entry[] =>
+  problemOfHosts(id, symptoms, sizes).map((it) => ({
+    problem: { ...it, evidence: [...destinationOf(symptoms), ...it.evidence] },
+    symptoms,
+  }));
+
+/** As the flow graph shows it: without a path, and only if it is no secret. */
+function destinationOf(symptoms: readonly Symptom[]): string[] {
+  const { host, exporter } = symptoms.find((it) => it.exporter?.addresses.length) ?? {};
+  return host && exporter ? [`${printableName(host.hostName)} sends to ${shortList(exporter.addresses)}`] : [];
+}
+
+const causeOf = ({ site, error, limiter }: Trouble): ErrorCause | undefined =>
+  limiter === undefined ? causeOfError(site, error ?? "") : causeOfLimiter(limiter);
+
+function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Problem[] {
   const first = group.find((it) => it.trouble?.error) ?? group[0];
   if (first === undefined) return [];
   const [{ kind, host, note, trouble }, [severity, predicate, remedy, filter]] = [first, ROWS[first.kind]];
@@ -84,11 +101,11 @@ export function problemOfHosts(id: string, group: readonly Symptom[], sizes: Siz
   const sinceMs = group.reduce((ms, it) => Math.min(ms, it.sinceMs ?? Infinity), Infinity);
   const todo =
     kind === "update_skipped" && isTargetCode(host.leftCode) ? textOfCode(host.leftCode, host.leftNote).todo : null;
-  const cause = trouble && causeOfError(trouble.site, trouble.error ?? "");
+  const cause = trouble && causeOf(trouble);
   const isInLog =
     kind === "host_unhealthy" ||
     kind === "host_crashing" ||
-    (trouble !== undefined && kind !== "data_dropped" && !trouble.error);
+    (trouble !== undefined && kind !== "data_dropped" && !trouble.error && cause === undefined);
   const list = `/agents?${filter ?? ""}${names.length === 1 ? `&fleet=${names[0]}` : ""}`;
   return [
     {
@@ -138,7 +155,7 @@ const VERBS: Record<string, string> = { exporter: "fails to send", processor: "d
 
 function describeTroubles(first: Trouble, all: readonly Trouble[]): Pick<Problem, "headline" | "evidence" | "share"> {
   const [{ site, complaint }, errors] = [first, first.error ? [first.error] : []];
-  const known = causeOfError(site, first.error ?? "")?.headline;
+  const known = causeOf(first)?.headline;
   if (complaint !== undefined) return { headline: known ?? complaintHeadline(first), evidence: errors, share: 0 };
   const lost = all.filter(({ is }) => is === "lost");
   const own = lost.length > 0 ? lost : all;
@@ -152,7 +169,7 @@ function describeTroubles(first: Trouble, all: readonly Trouble[]): Pick<Problem
   return {
     headline: known ?? `${capitalize(site.kind)} ${site.id} ${effect}`,
     evidence: [
-      ...(known === undefined ? [] : [`the exporter ${effect}`]),
+      ...(known === undefined ? [] : [`the ${site.kind} ${effect}`]),
       ...(fill >= 0.01 ? [`the fullest queue is at ${percentText(fill)}`] : []),
       ...errors,
     ],

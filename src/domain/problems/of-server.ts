@@ -88,12 +88,21 @@ export const problemOfNotices = (count: number): Problem => ({
   page: "/notices",
 });
 
-/** Adds the first errors of the rejected commit to its problem. */
-export function withGitErrors(problem: Problem, issues: readonly Issue[]): Problem {
-  if (problem.kind !== "git_error") return problem;
+/** Says that the `rejected` commit is invalid, with its first errors. `issues` is empty for a viewer who may not read them. */
+export function withGitErrors(problem: Problem, rejected: string | null, issues: readonly Issue[]): Problem {
+  if (problem.kind !== "git_error" || rejected === null) return problem;
   const errors = issues.filter(({ severity }) => severity === "error").slice(0, 3);
   const lines = errors.map(({ file, line, column, path, message }) =>
     [[file, line, column].filter(Boolean).join(":"), path, message].filter(Boolean).join(": "),
   );
-  return { ...problem, evidence: [...problem.evidence, ...lines] };
+  const place = [errors[0]?.file, errors[0]?.line].filter(Boolean).join(":");
+  return {
+    ...problem,
+    headline: `Commit ${rejected.slice(0, 7)} is invalid${place && ` at ${place}`}`,
+    evidence: [...lines, ...problem.evidence],
+    action: advice(
+      "push a commit that corrects the errors, or revert this one",
+      errors.length === 0 ? null : "myrctl gitops issues",
+    ),
+  };
 }

@@ -33,6 +33,15 @@ function todoOf({ isDecided, notRolledBack, control: view, groups }: StoppedRoll
 
 export function actionOf(it: StoppedRollout, signs: Signs): Action {
   const [{ holds, updated }, { primary }, todo] = [it.control, advise(it.control, signs), todoOf(it)];
+  if (signs.flow === "tolerated" || (signs.flow === "harmful" && primary === null))
+    return advice(`unless this is intended, ${FIX}`);
+  if (primary === null && advise(it.control, { ...signs, flow: undefined }).primary !== null)
+    return advice(
+      signs.flow === "open"
+        ? "wait until the data flow of the updated hosts is measured, which usually takes a minute or two"
+        : "do not continue the rollout until its updated hosts deliver their data",
+      `myrctl status ${it.fleet}`,
+    );
   if (primary === null || primary === "pause" || primary === "skip-window") return advice(withoutControl(it, signs));
   if (primary === "retry" && it.isDecided) return advice(FIX);
   const afterAbort = (signs.isUnharmed ? todo : undefined) ?? "commit a fix";
@@ -47,7 +56,7 @@ export function actionOf(it: StoppedRollout, signs: Signs): Action {
         : "remove the cause on the hosts or in Git, then resume",
     promote: "promote the change if you trust it without the leading fleet",
   };
-  return control(texts[primary], primary, it);
+  return control(`${signs.flow === "harmful" ? "unless this is intended, " : ""}${texts[primary]}`, primary, it);
 }
 
 function withoutControl(it: StoppedRollout, signs: Signs): string {

@@ -17,7 +17,7 @@ export type TroubledHost = Host & {
 };
 
 export type StoppedRollout = RolloutRef &
-  Pick<Signs, "failures" | "hasFailedCheck" | "lacksLeader"> & {
+  Pick<Signs, "failures" | "hasFailedCheck" | "lacksLeader" | "flow"> & {
     reason: string;
     sinceMs: number;
     total: number;
@@ -32,6 +32,9 @@ export type StoppedRollout = RolloutRef &
     /** Worst first. */
     hosts: readonly TroubledHost[];
   };
+
+/** Its `hosts` show harm that no gate has stopped. */
+export const isObservedHarm = ({ flow }: Pick<Signs, "flow">): boolean => flow === "harmful" || flow === "tolerated";
 
 /** These failures leave the collector as it was. */
 const HARMLESS = [
@@ -54,7 +57,15 @@ const speaksAgainst = ({ state, check, offlineMs }: TroubledHost): boolean =>
     .some((it) => isTrouble(it) || (it.rule !== "blind_exporter" && it.details?.because !== "senders_left")) ??
     true);
 
-export function signsOf({ failures, hasFailedCheck, lacksLeader, groups, hosts, control }: StoppedRollout): Signs {
+export function signsOf({
+  failures,
+  hasFailedCheck,
+  lacksLeader,
+  groups,
+  hosts,
+  control,
+  flow,
+}: StoppedRollout): Signs {
   const failed = groups.filter(({ kind }) => kind === "failed");
   const hasLoss = hosts.some(({ state }) => state === "regressed");
   const isOffline = hosts.length > 0 && hosts.every((it) => it.offlineMs !== null && !it.isReverted);
@@ -63,6 +74,7 @@ export function signsOf({ failures, hasFailedCheck, lacksLeader, groups, hosts, 
     hasFailedCheck,
     lacksLeader,
     hasLoss,
+    flow,
     isBackendDown: hosts.some(({ state }) => state === "backend"),
     hasUnconfirmed: hosts.some(speaksAgainst),
     needsFix: needsFix(groups),

@@ -1,5 +1,6 @@
 /** What is wrong on each host, without what only follows from something else on that host. */
 import { causeOfError } from "../data-flow/describe/error-causes.ts";
+import type { Part } from "../flow-graph/structure.ts";
 import { FLOW_TIMING } from "../data-flow/summary.ts";
 import type { Trouble } from "../data-flow/troubles.ts";
 import { isTargetCode, textOfCode } from "../explain/explain-advice.ts";
@@ -9,11 +10,13 @@ import type { Host, SymptomKind } from "./problem.ts";
 /** Each time is null unless the host is in that state. */
 export type HostFacts = Host & {
   fleet: string | null;
+  /** The hash of the configuration that it runs. */
+  config: string | null;
   isUnassigned: boolean;
   /** It is being updated, or is new, so its collector may be restarting. */
   isStarting: boolean;
   offlineMs: number | null;
-  /** The rollout that was updating it when it went offline, and still is. */
+  /** The rollout that waits for it while it is offline. */
   awaitedBy?: number | null;
   refusal: Refusal | null;
   /** The collector's own error, which can be empty. */
@@ -39,6 +42,10 @@ export type Symptom = {
   sinceMs: number | null;
   note?: string;
   trouble?: Trouble;
+  /** The failing exporter, for the hosts whose configuration was read. */
+  exporter?: Part | undefined;
+  /** The symptom of the host that the exporter sends to. */
+  gateway?: Symptom | undefined;
 };
 
 export function symptomsOf(host: HostFacts, nowMs: number): Symptom[] {
@@ -74,7 +81,7 @@ function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
       kind,
       trouble,
       sinceMs: trouble.sinceMs,
-      cause: `${host.fleet} ${trouble.site.kind} ${trouble.site.id}`,
+      cause: `${host.fleet} ${trouble.site.kind} ${trouble.limiter ?? trouble.site.id}`,
     }));
   const at = (kind: string): Trouble[] => troubles.filter((it) => it.is !== "complaint" && it.site.kind === kind);
   const complaints = troubles.filter((it) => it.is === "complaint");
@@ -119,19 +126,41 @@ function ofDesiredState(host: HostFacts): Symptom[] {
 const addressIn = (error: string): string | undefined =>
   /https?:\/\/([^\s/]+)|dial tcp:? (?:lookup )?(\S+)/.exec(error)?.slice(1).join("");
 
-/** One error of one backend is one cause in all fleets. A host that reports no error counts with one that does. */
-export function groupSymptoms(all: readonly Symptom[]): Map<string, Symptom[]> {
-  const known = new Map<Symptom | string, string>();
-  for (const it of all) {
-    const error = it.kind === "export_failing" ? it.trouble?.error : undefined;
-    const headline = error && it.trouble && causeOfError(it.trouble.site, error)?.headline;
-    if (!error || !headline) continue;
-    const cause = `${addressIn(error) ?? it.host.fleet} ${headline}`;
-    known.set(it, cause).set(it.cause, cause);
+/** A host whose configuration was not read counts with one that was. */
+export function exportersOf(all: readonly Symptom[]): (it: Symptom) => Part | undefined {
+  const read = new Map(all.flatMap((it) => (it.exporter ? [[it.cause, it.exporter] as const] : [])));
+  return (it) => it.exporter ?? read.get(it.cause);
+}
+
+/** One error of one destination is one cause in all fleets. A host that reports no error counts with one that does. */
+function groupFailures(all: readonly Symptom[]): Map<string, Symptom[]> {
+  const exporterOf = exportersOf(all);
+  const texts = new Set(all.map(({ trouble }) => trouble?.error ?? ""));
+  // Fleets have different names for their exporters.
+  const errors = new Map(Array.from(texts, (it) => [it, causeOfError({ kind: "exporter", id: null }, it)?.headline]));
+  const errorOf = ({ trouble }: Symptom): string | undefined => errors.get(trouble?.error ?? "");
+  const examples = new Map(all.flatMap((it) => (errorOf(it) ? [[it.cause, it] as const] : [])));
+  const told = (it: Symptom): Symptom => (errorOf(it) ? it : (examples.get(it.cause) ?? it));
+  const placeOf = (it: Symptom): string => {
+    const place = exporterOf(it)?.endpoints.join() ?? "";
+    // A variable may lead elsewhere on other hosts.
+    return place === "" || place.includes("${") ? (addressIn(told(it).trouble?.error ?? "") ?? it.cause) : place;
+  };
+  const groups = new Map<string, Symptom[]>();
+  for (const own of Map.groupBy(all, placeOf).values()) {
+    const usual = own.map(errorOf).find(Boolean);
+    for (const same of Map.groupBy(own, (it) => errorOf(it) ?? usual).values()) {
+      // An endpoint can be secret, so it is no part of the ID.
+      const id = `export_failing ${same.map(({ cause }) => cause).toSorted()[0]}`;
+      groups.set(groups.has(id) ? `${id} ${groups.size}` : id, same);
+    }
   }
-  return Map.groupBy(
-    all,
-    (it) =>
-      `${it.kind} ${(it.kind === "export_failing" ? (known.get(it) ?? known.get(it.cause)) : undefined) ?? it.cause}`,
+  return groups;
+}
+
+export function groupSymptoms(all: readonly Symptom[]): Map<string, Symptom[]> {
+  const { failing = [], others = [] } = Object.groupBy(all, (it) =>
+    it.kind === "export_failing" ? "failing" : "others",
   );
+  return new Map([...groupFailures(failing), ...Map.groupBy(others, (it) => `${it.kind} ${it.cause}`)]);
 }

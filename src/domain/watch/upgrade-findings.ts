@@ -1,6 +1,7 @@
 /**
  * Predicts how a change to another upstream release affects a configuration, from component names and a few settings.
  */
+import { capitalize } from "../plural.ts";
 import { REMOVALS_KNOWN_UP_TO } from "../collector/catalog/catalog.ts";
 import { componentsOf, type Component } from "../collector/config.ts";
 import { parseId, renameOf } from "../collector/id.ts";
@@ -39,7 +40,7 @@ const removal = (component: Component, to: string): Finding[] =>
     code,
     path: pathOf(component),
     message,
-    advice: `${hint.charAt(0).toUpperCase()}${hint.slice(1)}.`,
+    advice: `${capitalize(hint)}.`,
     breaks: true,
   }));
 

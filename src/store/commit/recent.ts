@@ -1,5 +1,5 @@
 /** Remembers the most recently used results for each database. Concurrent callers share one computation. */
-import type { Pool } from "../database.ts";
+import type { Db } from "../database.ts";
 
 type Entry = {
   key: string;
@@ -8,8 +8,8 @@ type Entry = {
   keep: number;
 };
 
-export function createRecent<T>(): (pool: Pool, entry: Entry, compute: () => Promise<T>) => Promise<T> {
-  const byPool = new WeakMap<Pool, Map<string, { version: string; result: Promise<T> }>>();
+export function createRecent<T>(): (pool: Db, entry: Entry, compute: () => Promise<T>) => Promise<T> {
+  const byPool = new WeakMap<Db, Map<string, { version: string; result: Promise<T> }>>();
   return (pool, { key, version, keep }, compute) => {
     const recent = byPool.get(pool) ?? new Map<string, { version: string; result: Promise<T> }>();
     byPool.set(pool, recent);

@@ -2,12 +2,12 @@
 import { declaredAllowances, freezeFlowPolicy, type FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
 import { policyOf } from "../../domain/gitops/snapshot.ts";
 import { createRecent } from "../commit/recent.ts";
-import type { Pool } from "../database.ts";
+import type { Db } from "../database.ts";
 import { readGitopsState, readSnapshot } from "../gitops/gitops.ts";
 
 const recent = createRecent<Map<string, FlowPolicy>>();
 
-export async function readDeclarations(pool: Pool): Promise<ReadonlyMap<string, FlowPolicy>> {
+export async function readDeclarations(pool: Db): Promise<ReadonlyMap<string, FlowPolicy>> {
   const version = String((await readGitopsState(pool)).generation);
   return recent(pool, { key: "", version, keep: 1 }, async () => {
     const [snapshot, byFleet] = [await readSnapshot(pool), new Map<string, FlowPolicy>()];

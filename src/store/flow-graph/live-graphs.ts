@@ -11,7 +11,7 @@ import { withAddressesOf } from "../../domain/flow-graph/structure.ts";
 import { troubleSince } from "../../domain/data-flow/rules/reports.ts";
 import { readFlowSamples } from "../data-flow/flow-reports.ts";
 import { currentSample } from "../data-flow/flow-views.ts";
-import type { Pool } from "../database.ts";
+import type { Db } from "../database.ts";
 import { readOpenIncidents, type OpenIncident } from "../delivery/incidents.ts";
 import { readDeclarations } from "./declarations.ts";
 import {
@@ -24,21 +24,21 @@ import {
 import { structureReader, type ReadStructure } from "./structures.ts";
 
 export type Live = {
-  pool: Pool;
+  pool: Db;
   structureOf: ReadStructure;
   results: OpenResult[];
   incidents: OpenIncident[];
   declarations: ReadonlyMap<string, FlowPolicy>;
 };
 
-export async function readLive(pool: Pool, fleets: readonly string[]): Promise<Live> {
-  const [structureOf, own, ofSenders, incidents, declarations] = await Promise.all([
-    structureReader(pool),
-    readOpenResults(pool, fleets),
-    readResultsOfSenders(pool, fleets),
-    readOpenIncidents(pool),
-    readDeclarations(pool),
-  ]);
+export async function readLive(pool: Db, fleets: readonly string[]): Promise<Live> {
+  const [structureOf, own, ofSenders, incidents, declarations] = [
+    await structureReader(pool),
+    await readOpenResults(pool, fleets),
+    await readResultsOfSenders(pool, fleets),
+    await readOpenIncidents(pool),
+    await readDeclarations(pool),
+  ];
   return { pool, structureOf, results: [...own, ...ofSenders], incidents, declarations };
 }
 
@@ -95,7 +95,7 @@ export async function drawHosts(
 }
 
 async function withStart(
-  pool: Pool,
+  pool: Db,
   { answer, components, example }: FlowGraph,
   check: FlowCheck | undefined,
   isExampleDown: boolean,

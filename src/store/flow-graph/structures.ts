@@ -2,7 +2,7 @@
 import { NO_STRUCTURE, structureOf, type Structure } from "../../domain/flow-graph/structure.ts";
 import { maskedText } from "../../domain/gitops/excerpt.ts";
 import { createRecent } from "../commit/recent.ts";
-import type { Db, Pool } from "../database.ts";
+import type { Db } from "../database.ts";
 import { readGitopsState } from "../gitops/gitops.ts";
 import { readSecretFlows } from "../gitops/secret-flows.ts";
 import { MAX_CONFIG_BYTES } from "../views/rollout-changes.ts";
@@ -12,7 +12,7 @@ const KEPT = 2_000;
 
 export type ReadStructure = (hash: string | null) => Promise<Structure>;
 
-export async function structureReader(pool: Pool): Promise<ReadStructure> {
+export async function structureReader(pool: Db): Promise<ReadStructure> {
   // Which values are secret depends on the applied commit.
   const version = String((await readGitopsState(pool)).generation);
   return async (hash) =>

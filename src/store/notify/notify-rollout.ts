@@ -7,7 +7,8 @@ import type { Db } from "../database.ts";
 import { readRolloutDelivery } from "../delivery/rollout-delivery.ts";
 import { readForecastResults } from "../data-flow/forecasts.ts";
 import { readLatestWaveFlow } from "../data-flow/wave-flow.ts";
-import { readBrief } from "../problems/briefs.ts";
+import { briefOf } from "../../domain/problems/brief.ts";
+import { readBrief, readProblem } from "../problems/briefs.ts";
 import { noteNotification } from "./notifications.ts";
 import {
   readControlView,
@@ -29,7 +30,7 @@ async function readAdvice(tx: Db, fleet: string, n: number | null, at: Date): Pr
   return { advice: adviseControls(await readControlView(tx, row)), ...(problem && { problem }) };
 }
 
-/** Notifies that a wave needs approval, once per approval request. */
+/** Notifies that a wave needs approval, once per approval request, and once more if the change then turns out to do harm. */
 export async function noteApprovalNeeded(
   tx: Db,
   row: Name & { policy: Pick<RolloutRow["policy"], "approvalTimeoutMs" | "dataFlow"> },
@@ -41,8 +42,10 @@ export async function noteApprovalNeeded(
   const dataFlow = await readLatestWaveFlow(tx, row);
   const forecasts = await readForecastResults(tx, row);
   const delivery = await readRolloutDelivery(tx, row);
+  const problem = await readProblem(tx, row, at);
+  const isHarmful = problem?.action.control === "rollback";
   await noteNotification(tx, {
-    key: `approval_needed:${nameOf(row)}/${wave.k}:${askedAt.toISOString()}`,
+    key: `approval_needed:${nameOf(row)}/${wave.k}:${askedAt.toISOString()}${isHarmful ? ":harmful" : ""}`,
     kind: "approval_needed",
     at,
     data: {
@@ -54,6 +57,8 @@ export async function noteApprovalNeeded(
       ...(dataFlow !== undefined && { dataFlow }),
       ...(forecasts.length > 0 && { forecasts }),
       ...(delivery !== undefined && { delivery }),
+      ...(isHarmful && { problem: briefOf(problem) }),
+      ...(problem?.action.control === null && { firstStep: problem.action }),
     },
   });
 }

@@ -2,7 +2,7 @@
 import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { groupCauses, type CauseGroup } from "../../domain/explain/explain-groups.ts";
 import { countHosts } from "../../domain/explain/rollout-status.ts";
-import type { StoppedRollout, TroubledHost } from "../../domain/problems/stopped-rollout.ts";
+import { isObservedHarm, type StoppedRollout, type TroubledHost } from "../../domain/problems/stopped-rollout.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
@@ -11,13 +11,19 @@ import { ITS_ATTEMPT, NOTABLE_ATTEMPT } from "../rollout/counts.ts";
 import type { RolloutDetail } from "../rollout/rollouts.ts";
 import { readEnds } from "../views/rollout-groups.ts";
 import { promotionWait } from "../../domain/promotion/promotion.ts";
+import type { Verdict } from "../../domain/data-flow/delivery/observation.ts";
+import type { RolloutDelivery } from "../../domain/data-flow/delivery/rollout-delivery.ts";
+import { KEEPS_CHANGE } from "../delivery/observations.ts";
+import { readRolloutDelivery } from "../delivery/rollout-delivery.ts";
 
 const WITH_CHECKS = 10;
+const CHECK =
+  "status - '{accounts,services,verdictWindow}'::text[] || jsonb_build_object('next', array(select jsonb_object_keys(status->'next')))";
 
 async function readHosts(db: Db, { fleet, n, failuresFrom }: RolloutDetail): Promise<TroubledHost[]> {
   const { rows } = await db.query<TroubledHost>(
     `select uid, "hostName", "isReverted", "offlineMs", state, case when place <= ${WITH_CHECKS} and state is not null then
-          (select status - '{accounts,services,verdictWindow}'::text[] || jsonb_build_object('next', array(select jsonb_object_keys(status->'next')))
+          (select ${CHECK}
              from flow_checks where (fleet, n, host) = ($1, $2, uid)) end as check
        from (select t.host as uid, t.host_name as "hostName", a.phase = 'rolled_back' as "isReverted", x.state,
                  (select ${msOf("c.last_seen_at")} from agents c where c.uid = t.host and not c.connected
@@ -36,8 +42,47 @@ async function readHosts(db: Db, { fleet, n, failuresFrom }: RolloutDetail): Pro
   return rows;
 }
 
-/** `groups` saves a query if the caller has them. */
-export async function readStopped(db: Db, it: RolloutDetail, groups?: readonly CauseGroup[]): Promise<StoppedRollout> {
+/** What the caller has read already. */
+type Known = { groups: readonly CauseGroup[]; delivery: RolloutDelivery | undefined };
+
+async function readObserved(db: Db, { fleet, n }: RolloutDetail): Promise<(TroubledHost & { verdict: Verdict })[]> {
+  const { rows } = await db.query<TroubledHost & { verdict: Verdict }>(
+    `select host as uid, (select host_name from agents where uid = f.host) as "hostName", false as "isReverted",
+        null::float8 as "offlineMs", status->>'state' as state, ${CHECK} as check, verdict
+       from flow_observations f where fleet = $1 and n = $2 and verdict is not null and ${KEEPS_CHANGE} and ${isPresent("f.host")}
+      order by verdict <> 'harmful', offered_at, host`,
+    [fleet, n],
+  );
+  return rows;
+}
+
+async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Pick<StoppedRollout, "flow" | "hosts">> {
+  const hasChanged = it.counts.succeeded + it.counts.health_wait > 0;
+  if (it.kind !== "change" || !hasChanged || (it.ending !== null && it.finishedAt === null)) return { hosts: [] };
+  const observed = it.policy.dataFlow === undefined ? await readObserved(db, it) : [];
+  const hosts = observed.filter(({ verdict }) => verdict !== "open");
+  if (hosts.length > 0) return { flow: hosts[0]?.verdict, hosts };
+  if (it.state !== "waiting_approval" && it.state !== "paused") return { hosts };
+  const delivery = known === undefined ? await readRolloutDelivery(db, it) : known.delivery;
+  return { flow: delivery?.verdict === "losing" ? "failing" : observed[0]?.verdict, hosts };
+}
+
+/** Whether the rollout has an entry. One that is being aborted or superseded keeps its holds, and needs no user. */
+export async function needsUser(db: Db, it: StoppedRollout): Promise<boolean> {
+  const { state, ending, holds } = it.control;
+  if (isObservedHarm(it)) return true;
+  if (state === "paused" || state === "waiting_approval")
+    return (ending ?? "rollback") === "rollback" && (promotionWait(holds)?.waitsFor ?? "person") === "person";
+  if (!isFinalState(state)) return false;
+  const { rowCount } = await db.query("select from fleets where name = $1 and (held->>'n')::int = $2", [
+    it.fleet,
+    it.n,
+  ]);
+  return rowCount === 1;
+}
+
+export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Promise<StoppedRollout> {
+  const { flow, hosts } = await readFlow(db, it, known);
   const { fleet, n, state, reason, control, endedBy, waves } = it;
   const hasStopped = state === "paused" || (isFinalState(state) && state !== "succeeded");
   const askedAt = state === "waiting_approval" ? waves.find((wave) => wave.state === state)?.askedAt : undefined;
@@ -55,7 +100,8 @@ export async function readStopped(db: Db, it: RolloutDetail, groups?: readonly C
     failures: countHosts(it).failed,
     hasFailedCheck: waves.some(({ analysis }) => analysis?.some((one) => one.state === "failed") === true),
     lacksLeader: it.promotion?.status === "no_evidence",
-    groups: groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),
-    hosts: hasStopped ? await readHosts(db, it) : [],
+    flow,
+    groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),
+    hosts: hasStopped && hosts.length === 0 ? await readHosts(db, it) : hosts,
   };
 }

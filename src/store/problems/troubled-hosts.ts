@@ -12,6 +12,7 @@ import { isNotDelivering } from "../data-flow/flow-reports.ts";
 import type { Db } from "../database.ts";
 import { isNotReceiving } from "../delivery/host-silence.ts";
 import { msOf } from "../epoch-ms.ts";
+import { APPLIED } from "../flow-graph/graph-hosts.ts";
 
 const HOSTS = `agents a left join wanted w on w.host = a.uid left join flow_hosts h on h.host = a.uid
   where a.kind = 'collector' and not ${hasDeparted("a.uid")} and ${withinLimit("$1", "w.fleet")}`;
@@ -19,14 +20,24 @@ const HOSTS = `agents a left join wanted w on w.host = a.uid left join flow_host
 const IS_SETTLED =
   "w.fleet not in (select fleet from rollouts where kind = 'change' and next_fleet_n is null and finished_at is null)";
 
-export async function readTroubledHosts(db: Db, visible: FleetLimit, now: Date): Promise<HostFacts[]> {
+/** The rollout that is updating the host, or whose running wave waits for it without a time limit. */
+const AWAITED_BY = `(select t.n from attempts t where t.host = a.uid and t.finished_at is null and (t.fleet = w.fleet and case
+    when t.offered_at is not null then (t.fleet, t.n) in (select fleet, n from rollouts where kind = 'change' and state in ('running', 'rolling_back'))
+    else (t.fleet, t.n, t.wave) in (select fleet, n, wave from rollouts where kind = 'change' and state = 'running'
+      and policy->'offline' @> '{"action": "wait", "afterMs": null}') end) is true limit 1)`;
+
+export async function readTroubledHosts(
+  db: Db,
+  visible: FleetLimit,
+  now: Date,
+  only?: readonly string[],
+): Promise<HostFacts[]> {
   const { rows } = await db.query<HostFacts>(
     `select * from (select a.uid, a.host_name as "hostName", w.fleet, w.host is not null and w.fleet is null as "isUnassigned",
         not (a.connected and ${isHealthyAgent("a")}) and (a.applied_config_hash is null and a.first_seen_at > $2
           or (select true from attempts where host = a.uid and finished_at is null and offered_at is not null limit 1) is true) as "isStarting",
         case when not a.connected then ${msOf("a.last_seen_at")} end as "offlineMs", ${REFUSAL} as refusal,
-        case when not a.connected then (select n from attempts where host = a.uid and finished_at is null and offered_at is not null
-          and (fleet = w.fleet and (fleet, n) in (select fleet, n from rollouts where kind = 'change' and state = 'running')) is true limit 1) end as "awaitedBy",
+        case when not a.connected then ${AWAITED_BY} end as "awaitedBy", encode(${APPLIED}, 'hex') as config,
         case when not ${isHealthyAgent("a")} then a.last_error end as unhealthy,
         case when ${isUnresponsive("h")} then ${msOf("coalesce((select max(at) from flow_samples where host = h.host), h.at)")} end as "unresponsiveMs",
         case when ${isNotReceiving("h")} then ${msOf("h.received_at")} end as "silentMs",
@@ -35,11 +46,11 @@ export async function readTroubledHosts(db: Db, visible: FleetLimit, now: Date):
         coalesce(w.left_note, '') as "leftNote", a.drift,
         case when a.connected and ${IS_SETTLED} and ${NOT_AS_WANTED} then (select case when phase in ('failed', 'rolled_back') then error end
           from attempts where host = a.uid and (fleet = w.fleet) is true order by finished_at desc nulls first limit 1) end as failure
-       from ${HOSTS} offset 0) x
+       from ${HOSTS} and ($3::uuid[] is null or a.uid = any($3)) offset 0) x
       where "isUnassigned" or cardinality(drift) > 0
          or num_nonnulls("offlineMs", unhealthy, "unresponsiveMs", "silentMs", stall, troubles, "renderError", nullif("leftCode", 'held'), failure) > 0
       order by "hostName", uid`,
-    [visible, new Date(now.getTime() - STARTING_MS)],
+    [visible, new Date(now.getTime() - STARTING_MS), only],
   );
   return rows;
 }

@@ -190,16 +190,19 @@ const passed = new Set<string>();
 export async function checkViews(
   pool: Pool,
   rollouts: readonly ShownRollout[],
-  { now, hasFlow }: { now: Date; hasFlow: boolean },
+  { now, hasFlow, losing }: { now: Date; hasFlow: boolean; losing: readonly string[] },
 ): Promise<void> {
   for (const rows of rollouts) {
     const isNewest = !rollouts.some(({ fleet, n }) => fleet === rows.fleet && n > rows.n);
-    const shape = shapeOf(rows, [hasFlow, isNewest]);
+    const isLosing =
+      rows.n > 0 &&
+      rows.targets.some((it) => it.direction === "forward" && it.phase === "succeeded" && losing.includes(it.host));
+    const shape = shapeOf(rows, [hasFlow, isNewest, isLosing]);
     if (passed.has(shape)) continue;
     const views = await readViews(pool, rows, now);
     const [first] = contradictionsOf(views);
     if (first !== undefined) throw new Violation("display", first.rule, `${nameOf(rows)}: ${first.seen}`);
-    const [fault] = await faultsOfProblems(pool, views, now);
+    const [fault] = await faultsOfProblems(pool, views, now, isLosing);
     if (fault !== undefined)
       throw new Violation("display", "each cause has one entry and a safe action", `${nameOf(rows)}: ${fault}`);
     passed.add(shape);

@@ -24,7 +24,8 @@ export function* listedTwice(problems: readonly Problem[], changed: ReadonlySet<
     if (changed.has(hostName) && down.some((it) => it.uid === uid)) yield `${hostName} is down, and stops a rollout`;
 }
 
-export function* badAdvice(api: Views["api"], acceptsLoss: boolean): Iterable<string> {
+/** `isLosing`: the model knows that an updated host loses its data, whatever the server has found. */
+export function* badAdvice(api: Views["api"], acceptsLoss: boolean, isLosing = false): Iterable<string> {
   const { state, waitsFor, advice, controls, holds, ending, problems = [] } = api;
   if (
     (state === "paused" || state === "waiting_approval") &&
@@ -34,6 +35,8 @@ export function* badAdvice(api: Views["api"], acceptsLoss: boolean): Iterable<st
     yield `a rollout that waits for a user has ${problems.length} problems`;
   const overrides = ending === null && ["data_flow", "no_evidence", "analysis"].some((it) => it in holds);
   if (advice.primary === "resume" && (acceptsLoss || overrides)) yield "resume would accept a loss or override a gate";
+  if (isLosing && ending === null && ["approve", "resume", "promote"].includes(advice.primary ?? ""))
+    yield `${advice.primary} would spread a loss`;
   for (const { action, headline } of problems) {
     if (headline === "" || action.text === "") yield "a problem lacks its headline or action";
     if (action.control === null) continue;
@@ -42,7 +45,7 @@ export function* badAdvice(api: Views["api"], acceptsLoss: boolean): Iterable<st
   }
 }
 
-export async function faultsOfProblems(pool: Pool, { api }: Views, now: Date): Promise<string[]> {
+export async function faultsOfProblems(pool: Pool, { api }: Views, now: Date, isLosing: boolean): Promise<string[]> {
   const row = api.advice.primary === "resume" ? await readRollout(pool, api.fleet, api.n) : undefined;
   const drops = row && (await readDrops(pool, row));
   const { problems } = await readFleetProblems(pool, null, now);
@@ -51,6 +54,6 @@ export async function faultsOfProblems(pool: Pool, { api }: Views, now: Date): P
   );
   return [
     ...Array.from(listedTwice(problems, new Set(rows.map(({ name }) => name))), (it) => `listed twice: ${it}`),
-    ...badAdvice(api, drops !== undefined && drops.allowances.length + drops.hosts.length > 0),
+    ...badAdvice(api, drops !== undefined && drops.allowances.length + drops.hosts.length > 0, isLosing),
   ];
 }

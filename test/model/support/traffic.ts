@@ -10,6 +10,17 @@ const SPANS_PER_WINDOW = 3_000;
 /** After a long wait, only its last minutes are reported. They are enough for a baseline and for a verdict. */
 const MOST_WINDOWS = 8;
 
+const latest = new WeakMap<Host, FlowSummary[]>();
+
+/** In its last two reports, all exports of the running collector have failed. */
+export const isSeenLosing = (host: Host): boolean =>
+  host.isConnected &&
+  latest
+    .get(host)
+    ?.filter(
+      ({ run, exporters }) => run === String(host.startedMs) && exporters.some((it) => it.sent === 0 && it.failed > 0),
+    ).length === 2;
+
 /** Reports the windows between these two times in which each collector ran. Returns the hosts that reported. */
 export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: number, toMs: number): Promise<Host[]> {
   const reporting = hosts.filter(
@@ -18,8 +29,11 @@ export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: num
   const windows = Math.min(MOST_WINDOWS, Math.floor((toMs - fromMs) / WINDOW_MS));
   const reports: ReceivedFlow[] = [];
   for (let atMs = toMs - (windows - 1) * WINDOW_MS; atMs <= toMs; atMs += WINDOW_MS)
-    for (const host of reporting)
-      reports.push({ host: host.uid, atMs, report: { ...summaryOf(host, atMs), ...host.reports?.() } });
+    for (const host of reporting) {
+      const report = { ...summaryOf(host, atMs), ...host.reports?.() };
+      latest.set(host, [...(latest.get(host) ?? []).slice(-1), report]);
+      reports.push({ host: host.uid, atMs, report });
+    }
   await storeFlowReports(pool, reports);
   return windows === 0 ? [] : reporting;
 }

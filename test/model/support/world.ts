@@ -12,6 +12,7 @@ import { chooseRollback } from "../../../src/store/rollback/choose-rollback.ts";
 import { getRollout } from "../../../src/store/rollout/rollouts.ts";
 import { revokeRelease, unrevokeRelease } from "../../../src/store/artifact/releases.ts";
 import { transaction } from "../../../src/store/database.ts";
+import { observeRollouts } from "../../../src/store/delivery/observe-rollouts.ts";
 import { liftFreezes, setFreeze } from "../../../src/store/freeze/freeze-changes.ts";
 import { applySnapshot } from "../../support/worlds/rollout-world.ts";
 import { checkViews } from "../oracle/contradictions.ts";
@@ -20,7 +21,7 @@ import type { Database } from "./database.ts";
 import { createHosts, type Behavior, type Host, type NewHost, type Receipt, type Updater } from "./hosts.ts";
 import { EDGE, fleetOf, INSTALLED, objectsOf, withChange, type Fleet, type Git } from "./repository.ts";
 import { nameOf, readScreen, type Screen, type ShownRollout } from "./screen.ts";
-import { reportFlow } from "./traffic.ts";
+import { isSeenLosing, reportFlow } from "./traffic.ts";
 import { startWorkflows } from "./workflows.ts";
 
 export type Event =
@@ -331,6 +332,7 @@ export class World {
     this.clock.advance(step * MINUTE_MS);
     if (this.hasFlow) {
       const hosts = await reportFlow(this.#database.pool, this.hosts, fromMs, this.clock.ms());
+      await observeRollouts(this.#database.pool, new Date(this.clock.ms()));
       this.observe({ is: "flow", hosts, minutes: step });
     }
     await this.#rest();
@@ -395,7 +397,11 @@ export class World {
     for (const one of this.rollouts)
       if (one.state === "rolled_back") notRolledBack.set(nameOf(one), await this.notRolledBack(one));
     this.observe({ is: "rest", notRolledBack, bareHosts: this.#hosts.bare });
-    await checkViews(this.#database.pool, this.rollouts, { now: new Date(this.clock.ms()), hasFlow: this.hasFlow });
+    await checkViews(this.#database.pool, this.rollouts, {
+      now: new Date(this.clock.ms()),
+      hasFlow: this.hasFlow,
+      losing: this.hosts.filter(isSeenLosing).map(({ uid }) => uid),
+    });
   }
 
   /** Returns whether anything changed. */

@@ -1,4 +1,5 @@
 /** `myrctl explain agent`: a host's state in one sentence, then the origin of its version and configuration. */
+import { capitalize } from "../../../domain/plural.ts";
 import type { Command } from "commander";
 import { answered, type Schemas } from "../../../client/client.ts";
 import type { Context } from "../../command.ts";
@@ -77,7 +78,7 @@ function detailField({ what, why }: Explanation["because"][number], said: string
 function walkText(title: string, lines: Explanation["version"]): string {
   const rows: [label: string, values: string[]][] = [];
   for (const { step, says } of lines) {
-    const label = step.charAt(0).toUpperCase() + step.slice(1).replace("_", " ");
+    const label = capitalize(step).replace("_", " ");
     const last = rows.at(-1);
     if (last?.[0] === label) last[1].push(says);
     else rows.push([label, [says]]);

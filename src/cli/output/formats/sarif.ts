@@ -1,4 +1,5 @@
 /** The validation report as SARIF 2.1.0: one run, with a rule for each issue code. */
+import { capitalize } from "../../../domain/plural.ts";
 import { ISSUE_CODES, type Issue, type IssueCode } from "../../../domain/gitops/issue-codes.ts";
 import { fingerprintsOf, jsonText, messageOf, type Report } from "./report.ts";
 
@@ -26,7 +27,7 @@ function ruleOf(code: IssueCode): object {
   return {
     id: code,
     name: code.replaceAll(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase()),
-    shortDescription: { text: `${title[0]?.toUpperCase()}${title.slice(1)}.` },
+    shortDescription: { text: `${capitalize(title)}.` },
     fullDescription: { text: todo },
     help: { text: todo },
     defaultConfiguration: { level: severity },

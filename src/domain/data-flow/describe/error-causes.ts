@@ -48,12 +48,24 @@ const OF_RECEIVERS: readonly Row[] = [
   ],
 ];
 
+const statusIn = (error: string): string =>
+  (/HTTP status(?: code)?:? (\d{3})\b/i.exec(error) ?? /\bcode = (\w+)/.exec(error))?.[1] ?? "";
+
+/** Only a backend that runs, and has room, answers like this. */
+export const isAnswerOfBackend = (error: string): boolean =>
+  /^(?:4(?!08|29)\d\d|Unauthenticated|PermissionDenied|Unimplemented|InvalidArgument)$/.test(statusIn(error));
+
+export const causeOfLimiter = (id: string): ErrorCause => ({
+  headline: `Processor ${id} refuses data, because the collector is at its memory limit`,
+  remedy: "Raise the processor's limit in Git if the host has the memory, or spread the load over more hosts",
+});
+
 export function causeOfError({ kind, id }: { kind: string; id: string | null }, error = ""): ErrorCause | undefined {
   const find = (rows: readonly Row[], text: string, suffix = ""): ErrorCause | undefined => {
     const row = rows.find(([pattern]) => pattern.test(text));
     return row && { headline: row[1].replace("%", () => id ?? "the collector") + suffix, remedy: row[2] };
   };
   if (kind !== "exporter") return kind === "receiver" ? find(OF_RECEIVERS, error) : undefined;
-  const status = (/HTTP status(?: code)?:? (\d{3})\b/i.exec(error) ?? /\bcode = (\w+)/.exec(error))?.[1] ?? "";
+  const status = statusIn(error);
   return find(BY_STATUS, status, ` (${status})`) ?? find(BY_TEXT, error);
 }

@@ -2,7 +2,10 @@
 import { capitalize } from "../../plural.ts";
 import { isServiceLoss, isTrouble, mayBeBurst, type Finding } from "../finding.ts";
 import { isStop, type GateFinding } from "../gate/flow-check.ts";
-import { causeOfError } from "./error-causes.ts";
+import { findInReport } from "../rules/reports.ts";
+import type { FlowSample } from "../summary.ts";
+import { refusingLimiter } from "../troubles.ts";
+import { causeOfError, causeOfLimiter } from "./error-causes.ts";
 import { mainClause, shareText } from "./findings.ts";
 
 export function headlineOf(it: Finding): string {
@@ -36,8 +39,10 @@ export function causeAmong(first: GateFinding, all: readonly GateFinding[]): Gat
 }
 
 /** A lost service comes first, unless all data is lost with it. */
-export function headlineAmong(first: GateFinding, all: readonly GateFinding[]): string {
+export function headlineAmong(first: GateFinding, all: readonly GateFinding[], sum?: FlowSample): string {
   const cause = causeAmong(first, all);
+  const limiter = cause.rule === "items_refused" && sum && refusingLimiter(findInReport(sum));
+  if (limiter) return causeOfLimiter(limiter).headline;
   const service =
     first.isTotal && !isServiceLoss(first) ? undefined : all.find((it) => isServiceLoss(it) && isStop(it));
   if (service === undefined) return headlineOf(cause);

@@ -101,7 +101,7 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   // An error may be reported later than the counts, and then names the cause.
   const isKept =
     isSame && says === check.says && causesIn(findings).every((it) => causesIn(check.findings).includes(it));
-  const headline = (isKept ? check.headline : undefined) ?? headlineAmong(named, findings);
+  const headline = (isKept ? check.headline : undefined) ?? headlineAmong(named, findings, at.ledger.sum);
   const next = { ...settle(check, state, says), headline, error, stream: streamOf(first.site) };
   if (state === "backend") return { ...next, allowances: [] };
   if (state === "unconfirmed") return { ...next, allowances: acceptable(found), cause: causeOf(found) };

@@ -39,7 +39,8 @@ export function buttonsOf(rollout: Rollout): ControlName[] {
   const stop = controls.find(({ name, allowed }) => allowed && name === (state === "paused" ? "abort" : "pause"));
   // `skip-window` cannot bypass a freeze.
   const skip = state === "waiting_window" && freezes.length === 0 ? "skip-window" : null;
-  return [...new Set([advisedOf(rollout), stop?.name ?? null, skip] as const)].filter((name) => name !== null);
+  const approve = rollout.advice.controls.includes("approve") ? "approve" : null;
+  return [...new Set([advisedOf(rollout), approve, stop?.name ?? null, skip] as const)].filter((name) => name !== null);
 }
 
 const waitingWave = ({ waves }: Rollout): string | undefined =>

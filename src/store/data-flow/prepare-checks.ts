@@ -14,11 +14,11 @@ import {
   type Reports,
 } from "../../domain/data-flow/gate/next-hosts.ts";
 import { withSharedBaseline, type Sharer } from "../../domain/data-flow/rules/shared-sources.ts";
-import type { Pool } from "../../store/database.ts";
-import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
-import type { DueCheck } from "../../store/data-flow/flow-checks.ts";
-import { readEnds, readFlowSamples } from "../../store/data-flow/flow-reports.ts";
-import { readActive } from "../../store/data-flow/flow-streams.ts";
+import type { Pool } from "../database.ts";
+import { readFlowChanges } from "./flow-changes.ts";
+import type { DueCheck } from "./flow-checks.ts";
+import { readEnds, readFlowSamples } from "./flow-reports.ts";
+import { readActive } from "./flow-streams.ts";
 import {
   countStarted,
   findNextHosts,
@@ -28,8 +28,8 @@ import {
   readNetwork,
   readOwnChanges,
   topicReaders,
-} from "../../store/data-flow/linked-hosts.ts";
-import type { RolloutRow } from "../../store/rollout/rollouts.ts";
+} from "./linked-hosts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
 
 export type Prepared = {
   from: DueCheck;

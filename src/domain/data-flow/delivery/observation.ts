@@ -1,0 +1,46 @@
+/** A rollout without the gate is observed with the gate's rules. The result changes advice, and never holds or reverts. */
+import { dataFlow } from "../../gitops/kinds/data-flow.ts";
+import { isServiceLoss, isTrouble } from "../finding.ts";
+import { checkHost, type Checked, type HostFacts } from "../gate/check-host.ts";
+import { isStop, isUndecided, type FlowCheck, type GateFinding } from "../gate/flow-check.ts";
+import { freezeFlowPolicy } from "../gate/flow-policy.ts";
+import { isError } from "../rules/table.ts";
+
+export const OBSERVATION = {
+  policy: freezeFlowPolicy(dataFlow.parse({})),
+  hostsPerWave: 10,
+  comparisonHosts: 3,
+  /** No such policy can declare a loss as intended. So after a success, a loss becomes a warning, and then expires. */
+  urgentMs: 3_600_000,
+  listedMs: 24 * 3_600_000,
+} as const;
+
+/** `open`: no result yet. `harmful`: the gate would stop the change. `tolerated`: likewise, but it may well be intended. */
+export type Verdict = "open" | "harmful" | "tolerated";
+
+const isHarm = (it: GateFinding): boolean =>
+  isStop(it) &&
+  (isTrouble(it) ? it.result !== "grown" : it.rule === "silent" && it.details?.because !== "senders_left");
+
+/** Filters and removals are everyday changes. */
+const isSevere = (it: GateFinding): boolean =>
+  it.caveat !== "ordered" &&
+  (isError(it.rule) || isServiceLoss(it) || it.rule === "port_closed" || (it.result === "lost" && it.isTotal === true));
+
+function verdictOf({ state, findings = [] }: FlowCheck, succeededForMs: number | null): Verdict | null {
+  if (succeededForMs !== null && succeededForMs > OBSERVATION.listedMs) return null;
+  const harms = state === "unconfirmed" ? findings.filter(isHarm) : [];
+  if (harms.length === 0)
+    return isUndecided(state) || findings.some(({ action }) => action === "suspect") ? "open" : null;
+  if (succeededForMs === null) return "harmful";
+  return harms.some(isSevere) && succeededForMs < OBSERVATION.urgentMs ? "harmful" : "tolerated";
+}
+
+/** `succeededForMs`: the time since the rollout's success. */
+export function observeHost(facts: HostFacts, succeededForMs: number | null): Checked & { verdict: Verdict | null } {
+  const checked = checkHost(facts);
+  // The host keeps the change, so its check continues like that of a held one.
+  const check: FlowCheck =
+    checked.check.state === "regressed" ? { ...checked.check, state: "unconfirmed" } : checked.check;
+  return { ...checked, check, verdict: verdictOf(check, succeededForMs) };
+}
