@@ -24,6 +24,13 @@ const CASES = [
   { name: "200 held rollouts", failing: 0, held: FLEETS },
 ];
 
+/** Each host has a configuration of its own. */
+const configOf = (host: string): string => JSON.stringify({
+  receivers: { otlp: { protocols: { http: { endpoint: `${host}:4318` } } } },
+  exporters: { otlp_http: { endpoint: "https://backend.example.com" } },
+  service: { pipelines: Object.fromEntries(SIGNALS.map((it) => [it, { receivers: ["otlp"], exporters: ["otlp_http"] }])) },
+});
+
 const reportOf = (isFailing: boolean): FlowSummary =>
   summaryOf({
     receivers: SIGNALS.map((signal) => ({ id: "otlp", signal, accepted: 6_000, refused: 0 })),
@@ -54,7 +61,7 @@ try {
       await insertFlowFleet(pool, {
         name: `fleet-${i}`,
         hosts: HOSTS_EACH,
-        configOf: () => "{}",
+        configOf,
         report: reportOf(false),
       }),
     );
@@ -68,6 +75,8 @@ try {
         pool,
         hosts.map((host) => ({ host, atMs: Date.now(), report: reportOf(i < it.failing) })),
       );
+    // A host that is down may be the gateway of those that fail.
+    await pool.query("update agents set connected = $1 where host_name like '%-50'", [it.failing === 0]);
     await pool.query("vacuum analyze");
     await measure(it, env);
   }

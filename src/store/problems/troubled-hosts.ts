@@ -20,11 +20,11 @@ const HOSTS = `agents a left join wanted w on w.host = a.uid left join flow_host
 const IS_SETTLED =
   "w.fleet not in (select fleet from rollouts where kind = 'change' and next_fleet_n is null and finished_at is null)";
 
-/** The rollout that is updating the host, or whose running wave waits for it without a time limit. */
+/** The rollout that is updating the host, or whose running wave will not skip it. */
 const AWAITED_BY = `(select t.n from attempts t where t.host = a.uid and t.finished_at is null and (t.fleet = w.fleet and case
     when t.offered_at is not null then (t.fleet, t.n) in (select fleet, n from rollouts where kind = 'change' and state in ('running', 'rolling_back'))
     else (t.fleet, t.n, t.wave) in (select fleet, n, wave from rollouts where kind = 'change' and state = 'running'
-      and policy->'offline' @> '{"action": "wait", "afterMs": null}') end) is true limit 1)`;
+      and policy #>> '{offline,action}' = 'wait') end) is true limit 1)`;
 
 export async function readTroubledHosts(
   db: Db,

@@ -400,7 +400,7 @@ export class World {
     await checkViews(this.#database.pool, this.rollouts, {
       now: new Date(this.clock.ms()),
       hasFlow: this.hasFlow,
-      losing: this.hosts.filter(isSeenLosing).map(({ uid }) => uid),
+      losing: this.hosts.filter(isSeenLosing).map(({ name }) => name),
     });
   }
 
