@@ -25,11 +25,14 @@ const CASES = [
 ];
 
 /** Each host has a configuration of its own. */
-const configOf = (host: string): string => JSON.stringify({
-  receivers: { otlp: { protocols: { http: { endpoint: `${host}:4318` } } } },
-  exporters: { otlp_http: { endpoint: "https://backend.example.com" } },
-  service: { pipelines: Object.fromEntries(SIGNALS.map((it) => [it, { receivers: ["otlp"], exporters: ["otlp_http"] }])) },
-});
+const configOf = (host: string): string =>
+  JSON.stringify({
+    receivers: { otlp: { protocols: { http: { endpoint: `${host}:4318` } } } },
+    exporters: { otlp_http: { endpoint: "https://backend.example.com" } },
+    service: {
+      pipelines: Object.fromEntries(SIGNALS.map((it) => [it, { receivers: ["otlp"], exporters: ["otlp_http"] }])),
+    },
+  });
 
 const reportOf = (isFailing: boolean): FlowSummary =>
   summaryOf({

@@ -305,7 +305,7 @@ test("without a gate, a second commit does not make a loss the norm, and a fix e
 test("a wave that will not skip an offline host is an error", async () => {
   await start();
   await world.setConnected(must(world.hosts[3]), false);
-  await world.commit({ batch: CHANGED, policy: { ...UNGATED, offline: { action: "wait", after: "8h" } } });
+  await world.commit({ batch: CHANGED, policy: { ...UNGATED, offline: "wait" } });
   await run(() => WELL);
   expect(await problems()).toMatchObject([
     { kind: "host_offline", severity: "error", rollout: { n: world.newest?.n } },

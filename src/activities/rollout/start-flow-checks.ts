@@ -65,7 +65,7 @@ async function newChecks(
 }
 
 async function startObservations(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
-  if (row.kind !== "change" || row.isRevert === true || row.wave === null) return;
+  if (row.kind !== "change" || row.isRevert || row.wave === null) return;
   const wave = { fleet: row.fleet, n: row.n, k: row.wave };
   const observed = await chooseObserved(tx, wave, hosts);
   if (observed.size === 0) return;

@@ -1,6 +1,7 @@
 /** Joins what hosts, incidents and rollouts show, so that each cause has one entry. */
 import type { TracedLoss } from "../data-flow/delivery/incident.ts";
 import { incidentAdvice, lossesText } from "../data-flow/describe/delivery.ts";
+import type { Finding } from "../data-flow/finding.ts";
 import { isStop } from "../data-flow/gate/flow-check.ts";
 import { capitalize, listText, plural } from "../plural.ts";
 import { HELD_STATES } from "../rollout/phases.ts";
@@ -56,19 +57,19 @@ const OF_UPDATES: readonly SymptomKind[] = [
   "host_drifted",
 ];
 
+/** A finding without an ID concerns all receivers of its signal. */
+function isAtSiteOf({ site, details }: Finding, { trouble }: Symptom): boolean {
+  if (trouble === undefined) return false;
+  const isSame = site.id === null ? site.signal === trouble.site.signal : site.id === trouble.site.id;
+  return (isSame && site.kind === trouble.site.kind) || details?.processor?.id === trouble.site.id;
+}
+
 function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: Sizes): Entry[] {
   const problem = problemOfRollout(rollout);
   const hosts = new Set(problem.hosts.map(({ uid }) => uid));
   const checks = rollout.hosts.flatMap(({ uid, check }) => (hosts.has(uid) ? (check ?? []) : []));
   const findings = checks.flatMap((it) => it.findings ?? []).filter(({ result }) => result !== "proved");
-  const isAtSite = ({ trouble }: Symptom): boolean =>
-    trouble !== undefined &&
-    findings.some(
-      ({ site, details }) =>
-        ((site.id === null ? site.signal === trouble.site.signal : site.id === trouble.site.id) &&
-          site.kind === trouble.site.kind) ||
-        details?.processor?.id === trouble.site.id,
-    );
+  const isAtSite = (it: Symptom): boolean => findings.some((one) => isAtSiteOf(one, it));
   const isOutage = rollout.control.holds.data_flow?.flow === "outage" && problem.action.control === null;
   const outage = entries.find((it) => isOutage && it.symptoms.some((one) => hosts.has(one.host.uid) && isAtSite(one)));
   if (outage !== undefined) {
@@ -82,6 +83,7 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
   );
   const troubled = new Set(rollout.hosts.map(({ uid }) => uid));
   const reverted = new Set(rollout.hosts.flatMap((it) => (it.isReverted ? it.uid : [])));
+  const hasUnobserved = isObservedHarm(rollout) && rollout.control.updated > hosts.size;
   const isOwn = (it: Symptom): boolean => {
     if (
       it.kind === "update_skipped" &&
@@ -90,14 +92,7 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
     )
       return rollout.control.state === "failed" || rollout.control.holds.no_evidence?.lacks === "update";
     if (it.kind.startsWith("update_") && problem.kind === "held" && troubled.has(it.host.uid)) return true;
-    // Updated hosts that are not observed have the same trouble.
-    if (
-      isObservedHarm(rollout) &&
-      it.host.fleet === rollout.fleet &&
-      rollout.control.updated > hosts.size &&
-      isAtSite(it)
-    )
-      return true;
+    if (hasUnobserved && it.host.fleet === rollout.fleet && isAtSite(it)) return true;
     if (!hosts.has(it.host.uid)) return next.has(it.host.uid) && it.trouble !== undefined;
     // Trouble that outlasts a revert has another cause.
     if (reverted.has(it.host.uid))

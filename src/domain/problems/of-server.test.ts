@@ -10,5 +10,7 @@ test.each([
   ["abcdef0123", [], "Commit abcdef0 is invalid", null],
   [null, [], "Git sync failed", null],
 ])("an invalid commit is told from a failed sync: %s %#", (commit, issues, headline, command) => {
-  expect(problemsOfNeeds([NEED]).map((it) => withGitErrors(it, commit, issues))).toMatchObject([{ headline, action: { command } }]);
+  expect(problemsOfNeeds([NEED]).map((it) => withGitErrors(it, commit, issues))).toMatchObject([
+    { headline, action: { command } },
+  ]);
 });

@@ -5,6 +5,8 @@ import { checkHost, type Checked, type HostFacts } from "../gate/check-host.ts";
 import { isStop, isUndecided, type FlowCheck, type GateFinding } from "../gate/flow-check.ts";
 import { freezeFlowPolicy } from "../gate/flow-policy.ts";
 import { isError } from "../rules/table.ts";
+import type { FlowChange } from "../gate/flow-change.ts";
+import { touchesLoss } from "./incident.ts";
 
 export const OBSERVATION = {
   policy: freezeFlowPolicy(dataFlow.parse({})),
@@ -22,14 +24,25 @@ const isHarm = (it: GateFinding): boolean =>
   isStop(it) &&
   (isTrouble(it) ? it.result !== "grown" : it.rule === "silent" && it.details?.because !== "senders_left");
 
+/** No rollback repairs the backend of an exporter whose path is as it was. */
+const isOfBackend = ({ rule, site: { kind, signal, id }, sinceMs }: GateFinding, change: FlowChange): boolean =>
+  kind === "exporter" &&
+  signal !== null &&
+  isError(rule) &&
+  !touchesLoss(change, { kind: "failing", signal, exporter: id, sinceMs });
+
 /** Filters and removals are everyday changes. */
 const isSevere = (it: GateFinding): boolean =>
   it.caveat !== "ordered" &&
   (isError(it.rule) || isServiceLoss(it) || it.rule === "port_closed" || (it.result === "lost" && it.isTotal === true));
 
-function verdictOf({ state, findings = [] }: FlowCheck, succeededForMs: number | null): Verdict | null {
+function verdictOf(
+  { state, findings = [] }: FlowCheck,
+  change: FlowChange,
+  succeededForMs: number | null,
+): Verdict | null {
   if (succeededForMs !== null && succeededForMs > OBSERVATION.listedMs) return null;
-  const harms = state === "unconfirmed" ? findings.filter(isHarm) : [];
+  const harms = state === "unconfirmed" ? findings.filter((it) => isHarm(it) && !isOfBackend(it, change)) : [];
   if (harms.length === 0)
     return isUndecided(state) || findings.some(({ action }) => action === "suspect") ? "open" : null;
   if (succeededForMs === null) return "harmful";
@@ -42,5 +55,5 @@ export function observeHost(facts: HostFacts, succeededForMs: number | null): Ch
   // The host keeps the change, so its check continues like that of a held one.
   const check: FlowCheck =
     checked.check.state === "regressed" ? { ...checked.check, state: "unconfirmed" } : checked.check;
-  return { ...checked, check, verdict: verdictOf(check, succeededForMs) };
+  return { ...checked, check, verdict: verdictOf(check, facts.change, succeededForMs) };
 }

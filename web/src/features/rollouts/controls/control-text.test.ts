@@ -25,7 +25,7 @@ it.each([
   ["paused", "rollback", ["rollback", "abort"]],
 ])("a rollout that is %s, with the advice %s, has the buttons %j", (state, primary, buttons) => {
   const controls = ["pause", "resume", "abort"].map((name) => ({ name, allowed: true }));
-  expect(buttonsOf(rollout({ state, controls, advice: { primary } }))).toEqual(buttons);
+  expect(buttonsOf(rollout({ state, controls, advice: { primary, controls: [] } }))).toEqual(buttons);
 });
 
 describe("a control's dialog", () => {
