@@ -6,7 +6,6 @@ import { isStop, isUndecided, type FlowCheck, type GateFinding } from "../gate/f
 import { freezeFlowPolicy } from "../gate/flow-policy.ts";
 import { isError } from "../rules/table.ts";
 import type { FlowChange } from "../gate/flow-change.ts";
-import { touchesLoss } from "./incident.ts";
 
 export const OBSERVATION = {
   policy: freezeFlowPolicy(dataFlow.parse({})),
@@ -25,11 +24,11 @@ const isHarm = (it: GateFinding): boolean =>
   (isTrouble(it) ? it.result !== "grown" : it.rule === "silent" && it.details?.because !== "senders_left");
 
 /** No rollback repairs the backend of an exporter whose path is as it was. */
-const isOfBackend = ({ rule, site: { kind, signal, id }, sinceMs }: GateFinding, change: FlowChange): boolean =>
-  kind === "exporter" &&
-  signal !== null &&
+const isOfBackend = ({ rule, site }: GateFinding, { isComplete, outputs }: FlowChange): boolean =>
+  site.kind === "exporter" &&
   isError(rule) &&
-  !touchesLoss(change, { kind: "failing", signal, exporter: id, sinceMs });
+  isComplete === true &&
+  outputs.some((it) => it.signal === site.signal && it.after?.id === site.id && it.isTouched !== true);
 
 /** Filters and removals are everyday changes. */
 const isSevere = (it: GateFinding): boolean =>
