@@ -11,7 +11,7 @@ import { advise, mayOf } from "../../domain/explain/advise-controls.ts";
 import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
 import { describeForecast } from "../../domain/data-flow/gate/forecasts.ts";
 import { isDelayedBy, withServerWait, type ServerWait } from "../../domain/explain/server-wait.ts";
-import { groupCauses } from "../../domain/explain/explain-groups.ts";
+import { groupCauses, type CauseGroup } from "../../domain/explain/explain-groups.ts";
 import { isBaked, waveOutcome } from "../../domain/explain/wave-outcome.ts";
 import { causeOfNoEvidence } from "../../domain/rollout/holds.ts";
 import type { SignIn } from "../../domain/rollout/check-control.ts";
@@ -180,8 +180,6 @@ async function readDetail(
   const facts = { ...effectFacts(it, byWave, expected), untouched, drops: { allowances, hosts: hosts.length } };
   const buttons = controlButtons(it.control, facts, principal, signIn);
   const groups = groupCauses(ends, mayOf(it.control));
-  const delivery = await readDelivery(pool, it);
-  const stopped = await readStopped(pool, it, { groups, delivery });
   return {
     ...(await showSummary(it, { pool, temporalLinks, now }, await readServerWait(pool))),
     policy: it.policy.name,
@@ -189,8 +187,7 @@ async function readDetail(
     onThreshold: it.policy.onThreshold,
     ...(it.finishedAt === null &&
       it.ending === null && { updatedOffline: (await readTroubles(pool, it))?.offline ?? 0 }),
-    ...(delivery && { delivery }),
-    ...(await showProblemsOf(pool, stopped, now)),
+    ...(await showAdvice(pool, it, groups, now)),
     ...(await showRolloutLoss(pool, it)),
     ...(await showFlowGate(pool, it)),
     ...(await showImpact(pool, it, allowances, flows)),
@@ -217,7 +214,6 @@ async function readDetail(
       };
     }),
     controls: CONTROL_NAMES.flatMap((name) => buttons.filter((button) => button.name === name)),
-    advice: advise(it.control, signsOf(stopped)),
     groups,
     ...(await showUnresolved(pool, it)),
     noWayBack,
@@ -233,6 +229,21 @@ async function readDelivery(pool: Pool, it: RolloutDetail): ReturnType<typeof re
   const { kind, state, counts } = it;
   const isBusy = (state === "running" || state === "rolling_back") && counts.succeeded > MAX_LIVE_HOSTS;
   return kind === "catch_up" || counts.succeeded === 0 || isBusy ? undefined : await readRolloutDelivery(pool, it);
+}
+
+async function showAdvice(
+  pool: Pool,
+  it: RolloutDetail,
+  groups: readonly CauseGroup[],
+  now: Date,
+): Promise<Pick<Detail, "delivery" | "problems" | "advice">> {
+  const delivery = await readDelivery(pool, it);
+  const stopped = await readStopped(pool, it, { groups, delivery });
+  return {
+    ...(delivery && { delivery }),
+    ...(await showProblemsOf(pool, stopped, now)),
+    advice: advise(it.control, signsOf(stopped)),
+  };
 }
 
 async function showFlowGate(pool: Pool, it: RolloutDetail): Promise<Pick<Detail, "checksDataFlow" | "forecasts">> {
