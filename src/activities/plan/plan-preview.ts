@@ -39,6 +39,7 @@ import { createProvenSnapshots, readFleetInputs, type FleetInput } from "./plan-
 import { noteMissing, renderAll } from "./plan-render.ts";
 import { addChanges } from "./preview-changes.ts";
 import { addEffects } from "./preview-effects.ts";
+import { addRestartLosses } from "./preview-restarts.ts";
 import { previewFlow } from "./preview-flow.ts";
 import { previewGate } from "./preview-gate.ts";
 import type { MeasuredFleet } from "../../domain/api-schemas/gate-prediction.ts";
@@ -177,6 +178,7 @@ async function previewFleets(
   const edited = fleets.filter((it) => it.targets.length > 0 || isRedefined(applied, snapshot, it.fleet));
   addUncounted(edited, work, configs);
   await addLinkWarnings(tx, fleets, snapshot, configs);
+  await addRestartLosses(tx, fleets, configs);
   await addTraffic(tx, fleets, now);
   if (diff) await addChanges(tx, fleets, { snapshot, agents, work });
   return fleets.toSorted((a, b) => (a.fleet < b.fleet ? -1 : 1));

@@ -170,6 +170,7 @@ export function fleetFields(it: Fleet): Field[] {
     // With a configuration change, these are listed under the effects on the data.
     ["Services", it.configs === 0 && uncounted.length > 0 ? uncounted : null],
     ["Data flow", flowWarnings(it)],
+    ["At each restart", it.restartLoss ?? null],
     ["No signed rollback", withoutRollback(it)],
     ["Joining", it.joiners === 0 ? null : `${plural(it.joiners, "host")}, in the last wave of the active rollout`],
     ["Catching up", it.catchUp === 0 ? null : `${plural(it.catchUp, "host")}, without a rollout`],

@@ -146,6 +146,12 @@ export const fleetPreview = z.object({
     .array(fleetEffect)
     .exactOptional()
     .describe("What the change does to the data, according to the targets' current and planned configurations."),
+  restartLoss: z
+    .string()
+    .exactOptional()
+    .describe(
+      "What a target's restart loses, and which settings prevent that, from up to ten of the targets' configurations. Absent if no loss is known.",
+    ),
   traffic: z
     .array(exporterTraffic)
     .exactOptional()

@@ -6,7 +6,14 @@ import { rowOf } from "./id.ts";
 import { valueAt } from "../value-at.ts";
 
 /** `host` is `*` for all interfaces. `protocol` is empty if the component has only one. */
-export type Listener = { protocol: string; host: string; port: string; shown: string; tcpEndpoint: string | undefined };
+export type Listener = {
+  protocol: string;
+  host: string;
+  port: string;
+  shown: string;
+  isUdp: boolean;
+  tcpEndpoint: string | undefined;
+};
 
 const SHOWN = /^(?:[\w.-]*|\[[\da-f:]+\]|\$\{env:\w+\})(?::(?:\d+|\$\{env:\w+\}))?$/i;
 
@@ -28,6 +35,7 @@ export const listenersOf = (section: ComponentSection, id: string, settings: unk
       host: /^(?:|0\.0\.0\.0|\[::\])$/.test(host) ? "*" : plainHost(host),
       port,
       shown: SHOWN.test(text) ? text : "its address",
+      isUdp: transport === "udp",
       // A reference may stand for all settings of the server.
       tcpEndpoint: transport === "tcp" && typeof server !== "string" ? endpoint : undefined,
     };

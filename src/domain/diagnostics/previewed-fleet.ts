@@ -10,6 +10,7 @@ export type PreviewedFleet = FleetPreview & {
   gate?: GatePrediction;
   stoppedBy?: string;
   effects?: FleetEffect[];
+  restartLoss?: string;
   traffic?: ExporterTraffic[];
   lastKnownGoodCommit?: string;
   imageVersionHosts?: number;

@@ -1,8 +1,7 @@
 /** A reload builds every component anew. This says, from a configuration, when that is refused and what it costs. */
 import { isMap } from "../agents/config-compare.ts";
 import { listAt, respell, settingAt, textsAt, usedComponents, type Component } from "../collector/config.ts";
-import { rowOf } from "../collector/id.ts";
-import { listenersOf } from "../collector/listeners.ts";
+import { restartCosts } from "../collector/restart-costs.ts";
 import { telemetrySettingsOf } from "../data-flow/metrics-endpoint.ts";
 import { listText } from "../plural.ts";
 import { expandVariables, type Environment } from "../updater/collector-launch.ts";
@@ -44,29 +43,6 @@ function rereads(settings: unknown, environment: Environment | undefined): boole
   return start !== "end" || settings["tracking_column"] != null || rereads(Object.values(settings), environment);
 }
 
-/** One clause for each component that loses or distorts data at a reload. */
+/** One clause for each component that loses or distorts data at a reload. A reload first waits for the queues. */
 export const reloadCosts = (config: unknown): string[] =>
-  usedComponents(respell(config)).flatMap((it) => {
-    const cost = costOf(it, it.settings);
-    return cost === undefined ? [] : `${it.id} ${cost}`;
-  });
-
-function costOf({ section, id }: Component, settings: unknown): string | undefined {
-  if (section === "receivers") return receiverCost(id, settings);
-  if (section !== "processors" && section !== "connectors") return undefined;
-  const { warmsUp, reloadCost } = rowOf(section, id);
-  if (!warmsUp || reloadCost !== undefined) return reloadCost;
-  return settingAt(settings, "initial_value") === "keep"
-    ? "sends each counter's whole total as one delta"
-    : "can lose one interval of each series";
-}
-
-function receiverCost(id: string, settings: unknown): string | undefined {
-  const { isHostBound, sample, reloadCost } = rowOf("receivers", id);
-  if (listenersOf("receivers", id, settings).some((it) => it.tcpEndpoint === undefined))
-    return listText([reloadCost ?? [], "loses the datagrams that arrive while it is closed"].flat());
-  const skips = settingAt(settings, "storage") == null && settingAt(settings, "start_at") !== "beginning";
-  return isHostBound && sample === "hostLogs" && skips
-    ? "has no storage, and skips what is logged meanwhile"
-    : reloadCost;
-}
+  restartCosts(config).flatMap(({ section, id, cost }) => (section === "exporters" ? [] : `${id} ${cost}`));

@@ -216,6 +216,18 @@ test("a preview adds up the effects on its hosts, and counts those that lack a n
   ]);
 });
 
+test("a preview names the setting that a restart needs, also if only the version changes", async () => {
+  await addInZone("h0");
+  const upgradeOf = async (objects: GitObject[]) => {
+    await configureHosts(world.pool, objects);
+    expect(fleetOf(await preview(objects))).not.toHaveProperty("restartLoss");
+    return fleetOf(await preview([...objectsOf("0.161.0").slice(0, 2), ...objects.slice(2)]));
+  };
+  const restartLoss = mentioning("otlphttp", "sending_queue.storage");
+  expect(await upgradeOf(exportingTo({}))).toMatchObject({ up: 1, configs: 0, restartLoss });
+  expect(await upgradeOf(exportingTo({ sending_queue: { enabled: false } }))).not.toHaveProperty("restartLoss");
+});
+
 test("an effect does not show a host's secret attribute", async () => {
   await addInZone("h0", { api_token: "planted0123456789" });
   await configureHosts(world.pool, exportingTo({}));

@@ -25,8 +25,8 @@ export type Common = {
   hasStableState?: true;
   /** It writes or reads topics on the servers in this setting. */
   topicsOn?: [setting: string, otherwise: string];
-  /** What it does when a reload clears its memory. `warmsUp` implies a default. */
-  reloadCost?: string;
+  /** What it does when a restart or reload clears its memory. `warmsUp` implies a default. */
+  restartCost?: string;
   /** How its settings say what it does to the attributes of metrics. */
   edits?: EditDialect;
   /** The attributes that differ among the series that it makes, if not the usual ones, and some of their metrics. */
@@ -122,6 +122,8 @@ export type Exporter = Common & {
   /** `retry_on_failure` and `sending_queue` are on by default, and it has no other such mechanism. */
   retries?: true;
   queues?: true;
+  /** It queues in memory by default, unless this setting names a storage. `queues` implies the usual setting. */
+  storesQueueBy?: string;
   /** It logs the items that a backend rejects in a partial success. */
   logsRejections?: true;
 };

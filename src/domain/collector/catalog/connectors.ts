@@ -15,7 +15,7 @@ export const connectors: Rows<Step> = {
   service_graph: {
     labels: ["client", "server"],
     test: "emitsLate",
-    reloadCost: "loses its unsent counts, and starts at zero",
+    restartCost: "loses its unsent counts, and starts at zero",
     buffer: { ms: 60_000, setBy: "metrics_flush_interval" },
     renamed: "0.151.0",
   },
@@ -24,7 +24,7 @@ export const connectors: Rows<Step> = {
   span_metrics: {
     test: "runsApart",
     labels: SPAN_LABELS,
-    reloadCost: "loses its unsent counts, and starts at zero",
+    restartCost: "loses its unsent counts, and starts at zero",
     buffer: { ms: 60_000, setBy: "metrics_flush_interval" },
     renamed: "0.151.0",
     readsResource: true,

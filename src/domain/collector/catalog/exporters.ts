@@ -1,6 +1,7 @@
 import { tcp, type Exporter, type Rows } from "./columns.ts";
 
 const OTLP = "use the otlp or otlphttp exporter";
+export const QUEUE_STORAGE = "sending_queue.storage";
 const OTLP_GRPC: Exporter["feeds"] = ["grpc", "otlp", "otelarrow"];
 
 export const exporters: Rows<Exporter> = {
@@ -9,12 +10,12 @@ export const exporters: Rows<Exporter> = {
   azure_monitor: { blind: ["sendsLater"], renamed: "0.159.0" },
   bmc_helix: { renamed: "0.152.0" },
   carbon: { removed: ["0.141.0"] },
-  clickhouse: { sendsTo: "dsn" },
-  datadog: { blind: ["sendsLater"] },
+  clickhouse: { storesQueueBy: QUEUE_STORAGE, sendsTo: "dsn" },
+  datadog: { storesQueueBy: QUEUE_STORAGE, blind: ["sendsLater"] },
   debug: { sendsTo: "log" },
   dynatrace: { removed: ["0.99.0", "use the otlphttp exporter"] },
   elastic: { removed: ["0.86.0", OTLP] },
-  elasticsearch: { sendsTo: "url" },
+  elasticsearch: { storesQueueBy: QUEUE_STORAGE, sendsTo: "url" },
   f5cloud: { removed: ["0.96.0"] },
   google_cloud_storage: { renamed: "0.148.0" },
   honeycomb: { removed: ["0.86.0", OTLP] },
@@ -24,7 +25,12 @@ export const exporters: Rows<Exporter> = {
   instana: { removed: ["0.111.0", OTLP] },
   jaeger: { removed: ["0.86.0", OTLP] },
   jaeger_thrift: { removed: ["0.86.0", OTLP] },
-  kafka: { sendsTo: "url", blind: ["topicFromData"], topicsOn: ["brokers", "localhost:9092"] },
+  kafka: {
+    storesQueueBy: QUEUE_STORAGE,
+    sendsTo: "url",
+    blind: ["topicFromData"],
+    topicsOn: ["brokers", "localhost:9092"],
+  },
   load_balancing: {
     feeds: OTLP_GRPC,
     sendsTo: "grpc",
@@ -33,7 +39,11 @@ export const exporters: Rows<Exporter> = {
     renamed: "0.153.0",
   },
   logging: { sendsTo: "log", removed: ["0.111.0", "use the debug exporter, with verbosity instead of loglevel"] },
-  loki: { sendsTo: "url", removed: ["0.131.0", "use the otlphttp exporter with Loki's OTLP endpoint"] },
+  loki: {
+    storesQueueBy: QUEUE_STORAGE,
+    sendsTo: "url",
+    removed: ["0.131.0", "use the otlphttp exporter with Loki's OTLP endpoint"],
+  },
   mezmo: { removed: ["0.161.0", "use the otlphttp exporter"] },
   newrelic: { removed: ["0.51.0", OTLP] },
   nop: { sendsTo: "nothing" },
@@ -65,6 +75,7 @@ export const exporters: Rows<Exporter> = {
     retries: true,
     blind: ["dropsDeltas", "writeAheadLog"],
     renamed: "0.154.0",
+    storesQueueBy: "wal.directory",
     keeps: ["write-ahead log", "wal.directory"],
   },
   pulsar: { topicsOn: ["endpoint", "pulsar://localhost:6650"], blind: ["sendsLater"] },

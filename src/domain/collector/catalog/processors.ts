@@ -17,7 +17,7 @@ export const processors: Rows<Step> = {
   datadog: { test: "needsHost", removed: ["0.94.0", "use the datadog connector"] },
   delta_to_cumulative: {
     test: "runs",
-    reloadCost: "starts its totals at zero",
+    restartCost: "starts its totals at zero",
     deltas: "removes",
     forgetsAfter: ["max_stale", "5m"],
     renamed: "0.158.0",
@@ -31,19 +31,19 @@ export const processors: Rows<Step> = {
   groupbyattrs: { test: "runs" },
   groupbytrace: {
     test: "bypassed",
-    reloadCost: "can lose the traces that it holds",
+    restartCost: "can lose the traces that it holds",
     buffer: { ms: 1_000, setBy: "wait_duration" },
   },
   interval: {
     test: "emitsLate",
-    reloadCost: "can lose the points that it holds",
+    restartCost: "can lose the points that it holds",
     buffer: { ms: 60_000, setBy: "interval" },
   },
   isolationforest: {},
   k8s_attributes: {
     edits: "detectsPod",
     test: "stubbed",
-    reloadCost: "can pass data on without its attributes, until it has listed the pods",
+    restartCost: "can pass data on without its attributes, until it has listed the pods",
     renamed: "0.146.0",
   },
   log_dedup: { test: "emitsLate", buffer: { ms: 10_000, setBy: "interval" }, renamed: "0.151.0" },
@@ -53,7 +53,7 @@ export const processors: Rows<Step> = {
   metric_start_time: {
     test: "runs",
     warmsUp: true,
-    reloadCost: "can give each series a new start time, and lose its first point",
+    restartCost: "can give each series a new start time, and lose its first point",
     renamed: "0.148.0",
   },
   metrics_transform: { edits: "operations", test: "runs", takesPlaceholders: true, renamed: "0.152.0" },
@@ -81,7 +81,7 @@ export const processors: Rows<Step> = {
   tail_sampling: {
     needsWholeTraces: true,
     test: "runs",
-    reloadCost: "decides on the parts of pending traces, or drops them",
+    restartCost: "decides on the parts of pending traces, or drops them",
     buffer: { ms: 30_000, setBy: "decision_wait" },
     selects: "bySampling",
     readsResource: true,

@@ -137,7 +137,7 @@ export const receivers: Rows<Receiver> = {
   statsd: {
     listens: { endpoint: { ...udp(8125), hasBoth: true } },
     makesDeltas: true,
-    reloadCost: "loses the values of its open aggregation interval",
+    restartCost: "loses the values of its open aggregation interval",
   },
   syslog: { listens: { "tcp.listen_address": tcp(), "udp.listen_address": udp() }, sample: "hostLogs" },
   systemd: { isHostBound: true, scrapeMinutes: 1 },

@@ -87,6 +87,7 @@ const PlanFacts = ({ plan }: { plan: FleetPlan }) => (
         </Fact>
       </>
     )}
+    {plan.restartLoss !== undefined && <Fact term="At each restart">{plan.restartLoss}</Fact>}
     {plan.imageVersionHosts !== undefined && (
       <Fact term="Version">Set by the image on {plural(plan.imageVersionHosts, "host")}</Fact>
     )}
