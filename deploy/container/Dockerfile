@@ -31,6 +31,8 @@ COPY --from=collector --chmod=755 /otelcol-contrib /usr/share/myriarch/image/ote
 COPY --chmod=644 deploy/container/updater.yaml deploy/container/supervisor.yaml deploy/container/base.yaml /etc/myriarch/
 # As in the systemd unit: without these, an update leaves 25 MiB that are never released.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=16384
+# For file_storage: a folder on the volume.
+ENV OTELCOL_STORAGE_DIR=/var/lib/myriarch/storage
 USER 10001:10001
 VOLUME /var/lib/myriarch
 # On this signal, the updater stops the supervisor and the collector in the right order.

@@ -17,7 +17,10 @@ describe.skipIf(skipPeers() !== undefined)("the starter", () => {
     collector = await buildCollector({ version: "0.164.1", generation: "current" });
     folder = await mkdtemp(join(tmpdir(), "myriarch-collector-"));
     await myrctl(["init", folder]);
-    starter = await readFile(join(folder, "blueprints/base.yaml"), "utf8");
+    // The tests edit this processor.
+    starter = (await readFile(join(folder, "blueprints/base.yaml"), "utf8"))
+      .replace("    processors:\n", "$&      batch: {}\n")
+      .replace("[resource]", "[resource, batch]");
   }, BUILD_MS);
   afterAll(() => rm(folder, { recursive: true, force: true }));
 

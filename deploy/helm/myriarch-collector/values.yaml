@@ -75,7 +75,8 @@ service:
   # Also: clusterIP, internalTrafficPolicy (Local for a DaemonSet), externalTrafficPolicy, trafficDistribution,
   # loadBalancerClass, loadBalancerIP and loadBalancerSourceRanges.
 
-# Keeps the last configuration and the installed versions when a pod is replaced. A Deployment keeps nothing.
+# Keeps the last configuration, the installed versions and the folder OTELCOL_STORAGE_DIR when a pod is replaced.
+# A Deployment keeps nothing.
 persistence:
   enabled: true
   # DaemonSet: each release gets a folder below this one.

@@ -17,8 +17,19 @@ spec:
       default: 60s
       pattern: "^[0-9]+(s|m)$"
       description: How often to collect host metrics
+    logFiles:
+      type: list
+      default: []
+      description: Log files to read, such as /var/log/shop/*.log
   config:
     extensions:
+      # Every change restarts the collector. This folder keeps its queues, and its positions in log files.
+      file_storage:
+        # The container image and the Helm chart set the variable.
+        directory: ${env:OTELCOL_STORAGE_DIR:-/var/lib/opampsupervisor/storage}
+        create_directory: true
+        # Replaces a file that a power cut has corrupted.
+        recreate: true
       health_check:
         endpoint: 127.0.0.1:13133
     receivers:
@@ -34,7 +45,6 @@ spec:
           memory: {}
           load: {}
     processors:
-      batch: {}
       resource:
         attributes:
           - {key: host.name, value: "{{ agent.hostName }}", action: upsert}
@@ -45,23 +55,33 @@ spec:
         headers:
           # Set it on each host: `myriarch-updater enroll --env-file FILE`. Remove the header if you need no token.
           authorization: Bearer ${env:OTLP_TOKEN}
+        # Data is on disk before its sender gets an answer. A batch processor would keep it in memory instead.
+        sending_queue:
+          storage: file_storage
+          # 128 MiB for each signal. A full queue refuses new data.
+          sizer: bytes
+          queue_size: 134217728
+          # A start rewrites each request of the unsent batches, with closed ports. Larger batches make that slow.
+          batch: {flush_timeout: 200ms, sizer: items, min_size: 200}
+        # By default, data is dropped after five minutes of an outage.
+        retry_on_failure: {max_elapsed_time: 0s}
     service:
-      extensions: [health_check]
+      extensions: [file_storage, health_check]
       # Lets the data flow gate see rejected requests, and the bytes that are sent.
       telemetry:
         metrics: {level: detailed}
       pipelines:
         logs:
           receivers: [otlp]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
         metrics:
           receivers: [otlp, host_metrics]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
         traces:
           receivers: [otlp]
-          processors: [resource, batch]
+          processors: [resource]
           exporters: [otlp_http]
   # Fragments are merged in order where `when` is true. They append to the component lists of pipelines.
   fragments:
@@ -73,3 +93,18 @@ spec:
             scrapers:
               disk: {}
               filesystem: {}
+    - name: log-files
+      when: parameters.logFiles.size > 0
+      config:
+        receivers:
+          file_log:
+            include: "{{ parameters.logFiles }}"
+            storage: file_storage
+            # Also reads a file that appears during a restart. The first start sends all existing lines.
+            start_at: beginning
+            # Waits while the queue is full.
+            retry_on_failure: {enabled: true, max_elapsed_time: 0s}
+        service:
+          pipelines:
+            logs:
+              receivers: [file_log]

@@ -116,7 +116,7 @@ test("the starter is valid for a collector that lists only the new component nam
   const list = join(folder, "components.txt");
   await writeFile(
     list,
-    "receivers: [otlp, host_metrics, file_log]\nprocessors: [batch, memory_limiter, resource, resource_detection]\nexporters: [debug, otlp_grpc, otlp_http]\nextensions: [health_check]\n",
+    "receivers: [otlp, host_metrics, file_log]\nprocessors: [batch, memory_limiter, resource, resource_detection]\nexporters: [debug, otlp_grpc, otlp_http]\nextensions: [file_storage, health_check]\n",
   );
   expect(await json(join(EXAMPLE, "../starter"), "--components", list)).toMatchObject({ valid: true, issues: [] });
 });

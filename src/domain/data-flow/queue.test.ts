@@ -11,6 +11,8 @@ test.each([
   ["wait for the only consumer", { batch: {}, num_consumers: 1 }, 400, 1, 9_000, "delayed"],
   ["nearly fill the queue", { batch: {} }, 900, 3, 9_000, "delayed"],
   ["are not sent", { batch: {} }, 400, 3, 0, "delayed"],
+  ["may be the bytes of one request", { batch: {}, sizer: "bytes" }, 8, 0, 0, "unknown"],
+  ["are small, and occupy all consumers", { batch: {}, sizer: "bytes" }, 8, 10, 0, "delayed"],
   ["are few, on an older collector", { batch: {} }, 100, undefined, 9_000, "proved"],
   ["are many, on an older collector", { batch: {} }, 400, undefined, 9_000, "delayed"],
   ["are not batched", {}, 400, 1, 9_000, "delayed"],

@@ -38,11 +38,15 @@ export function queueState(it: Queue): "idle" | "flowing" | "behind" | "stalled"
 /** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
 export const hasQueuedData = (it: Queue): boolean => isStalled(it) || exceedsInFlight(it);
 
+/** In a queue that counts bytes, a single request that waits for its batch has a large size. */
+const mayBeOneRequest = (it: Size): boolean =>
+  it.queueSize <= (it.isBatching === true ? Math.max(1, NOTABLE_FILL * it.queueCapacity) : 1);
+
 /** Whether a single report proves a delay. One entry, or a short stall, may be an ordinary request. */
 export const isStuck = (it: ExporterFlow, windowMs: number): boolean =>
   (it.error !== undefined && !isEmpty(it)) ||
   hasGrown(it, 0, HIGH_FILL) ||
-  (isStalled(it) && it.queueSize > 1 && windowMs >= FLOW_TIMING.inFlightMs);
+  (isStalled(it) && !mayBeOneRequest(it) && windowMs >= FLOW_TIMING.inFlightMs);
 
 /** Whether the fill exceeds an earlier one by more than `tolerance`. The default is more than what is in flight. */
 export const hasGrown = (it: Size, from: number | null | undefined, tolerance = 2 * NOTABLE_FILL): boolean =>

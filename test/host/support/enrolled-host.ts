@@ -1,9 +1,8 @@
 /** Sets up a managed host in its own fleet, the starting point of most host tests. */
-import type { TestContext } from "vitest";
 import { parseDocument } from "yaml";
 import { stepOf } from "../../support/page-steps.ts";
 import { openFleet, type Desired, type Fleet } from "./fleet.ts";
-import { bootHost, type Host, type HostOptions } from "./host.ts";
+import { bootHost, type Host, type HostOptions, type HostOwner } from "./host.ts";
 import { FIRST } from "./releases.ts";
 import { api } from "./server.ts";
 
@@ -32,7 +31,7 @@ export type EnrolledOptions = HostOptions &
 
 /** Resolves when the host runs the fleet's version (default: `FIRST`) and configuration. */
 export async function enrolledHost(
-  test: TestContext,
+  test: HostOwner,
   name: string,
   options: EnrolledOptions = {},
 ): Promise<{ host: Host; fleet: Fleet }> {
@@ -45,7 +44,7 @@ export async function enrolledHost(
 }
 
 /** An enrolled host that belongs to no fleet, and so has no collector yet. */
-export async function connectedHost(test: TestContext, name: string, options: EnrolledOptions = {}): Promise<Host> {
+export async function connectedHost(test: HostOwner, name: string, options: EnrolledOptions = {}): Promise<Host> {
   const { updaterSettings, supervisorSettings, defaultWaits = false } = options;
   const host = await bootHost(test, name, options);
   await enroll(host);
@@ -61,7 +60,7 @@ export async function connectedHost(test: TestContext, name: string, options: En
  * An enrolled host with default settings. Its fleet may already exist: unlike `connectedHost`, this does not restart
  * the updater, which could interrupt the first install.
  */
-export async function defaultHost(test: TestContext, name: string): Promise<Host> {
+export async function defaultHost(test: HostOwner, name: string): Promise<Host> {
   const host = await bootHost(test, name);
   await enroll(host);
   return host;

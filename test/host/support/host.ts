@@ -2,7 +2,6 @@
 import { randomUUID } from "node:crypto";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { TestContext } from "vitest";
 import type { Generation } from "../../support/processes/go-peers.ts";
 import { bootMachine, type Machine } from "./machine.ts";
 import { networkFiles, openNetwork, SOCKETS, type Export } from "./network.ts";
@@ -36,6 +35,14 @@ Type=oneshot
 Nice=-15
 ExecStart=-/bin/sh -c 'echo -15 >/proc/$$(systemctl show --value -p MainPID opampsupervisor)/autogroup'
 `,
+};
+
+/** A test or a benchmark. */
+export type HostOwner = {
+  onTestFinished(
+    end: (it: { task: { result?: { state: string } | undefined } }) => Promise<void>,
+    timeoutMs?: number,
+  ): void;
 };
 
 export type HostOptions = {
@@ -76,7 +83,7 @@ export type Host = Omit<Machine, "stop"> & {
 };
 
 /** `name` must be unique among all host tests. If the test fails, the host's journal is printed. */
-export async function bootHost(test: TestContext, name: string, options: HostOptions = {}): Promise<Host> {
+export async function bootHost(test: HostOwner, name: string, options: HostOptions = {}): Promise<Host> {
   const { folder: siteFolder, cgroup, downloads, tls, installation } = site();
   const rootFs = options.ssh === true ? await buildSshRootFs() : site().rootFs;
   const folder = join(siteFolder, `host-${name}`);

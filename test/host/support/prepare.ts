@@ -9,7 +9,7 @@ import {
   buildSupervisor,
 } from "../../support/processes/go-peers.ts";
 import { canRunKafka, installKafka } from "../../support/processes/kafka.ts";
-import { FIRST, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS, WITH_FILES } from "./releases.ts";
+import { FIRST, NEXT_WITH_FILES, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS, WITH_FILES } from "./releases.ts";
 import { buildUpstreamPackage, COLLECTOR_PACKAGE, SUPERVISOR_PACKAGE } from "./upstream-packages.ts";
 
 const run = promisify(execFile);
@@ -60,9 +60,11 @@ async function buildSoftware(): Promise<Omit<Prepared, "rootFs">> {
     releases.push({ version, binary, archive: await buildArchive(version, binary) });
     if (PACKAGED.has(version)) packages.push(await buildUpstreamPackage(COLLECTOR_PACKAGE, version, binary));
   }
-  // It comes last, to reuse the packages that the others compiled.
-  const binary = await buildPipelineCollector(WITH_FILES);
-  releases.push({ version: WITH_FILES, binary, archive: await buildArchive(WITH_FILES, binary) });
+  // They come last, to reuse the packages that the others compiled.
+  for (const version of [WITH_FILES, NEXT_WITH_FILES]) {
+    const binary = await buildPipelineCollector(version);
+    releases.push({ version, binary, archive: await buildArchive(version, binary) });
+  }
   return { packages, releases };
 }
 

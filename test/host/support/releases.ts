@@ -23,8 +23,9 @@ export const WITHOUT_RESOURCE = "0.166.0";
 export const WITHOUT_RESOURCE_EXITS = "0.167.0";
 export const EXITS_AFTER_20_S = "0.168.0";
 export const EXITS_AFTER_1500_MS = "0.169.0";
-/** The only release with `file_log`. */
+/** The only releases with `file_log`. */
 export const WITH_FILES = "0.170.0";
+export const NEXT_WITH_FILES = "0.171.0";
 
 export const RELEASES: readonly Release[] = [
   { version: OLD, generation: "old" },

@@ -55,7 +55,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   }
 }
 
-async function openSite(onEnd: (end: () => Promise<unknown>) => void): Promise<Site> {
+export async function openSite(onEnd: (end: () => Promise<unknown>) => void): Promise<Site> {
   await removeKilledRuns();
   const name = `${PREFIX}${process.pid}`;
   const folder = join(tmpdir(), name);

@@ -6,9 +6,13 @@
   "K8S_NODE_IP" "status.hostIP" "OTEL_K8S_NODE_IP" "status.hostIP"
   "OTEL_K8S_NAMESPACE" "metadata.namespace" "OTEL_K8S_POD_NAME" "metadata.name"
   "K8S_NODE_ZONE" "metadata.labels['topology.kubernetes.io/zone']" }}
-{{- range .Values.extraEnvs }}{{ $_ := unset $fields .name }}{{ end }}
+{{- $values := dict "OTELCOL_STORAGE_DIR" "/var/lib/myriarch/storage" }}
+{{- range .Values.extraEnvs }}{{ $_ := unset $fields .name }}{{ $_ := unset $values .name }}{{ end }}
 {{- range $name, $path := $fields }}
 - { name: {{ $name }}, valueFrom: { fieldRef: { fieldPath: {{ quote $path }} } } }
+{{- end }}
+{{- range $name, $value := $values }}
+- { name: {{ $name }}, value: {{ $value }} }
 {{- end }}
 {{- with .Values.extraEnvs }}
 {{ toYaml . }}

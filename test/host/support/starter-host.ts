@@ -1,0 +1,57 @@
+/** A host with the starter's blueprint, and the harmless changes that restart its collector. */
+import { readFileSync } from "node:fs";
+import { parse } from "yaml";
+import { enrolledHost, type EnrolledOptions } from "./enrolled-host.ts";
+import type { Desired, Outcome, Rollout } from "./fleet.ts";
+import type { Host, HostOwner } from "./host.ts";
+import { NUMBERED_LOG } from "./numbered-records.ts";
+import { NEXT_WITH_FILES, WITH_FILES } from "./releases.ts";
+
+const STARTER = new URL("../../../examples/starter/blueprints/base.yaml", import.meta.url);
+
+export const CHANGES = ["configuration change", "upgrade", "rollback"] as const;
+/** The changes must run in the order of `CHANGES`, which can be repeated. */
+export type StarterHost = { host: Host; changes: Record<(typeof CHANGES)[number], () => Promise<unknown>> };
+
+const BACKEND = {
+  up: "systemctl kill --signal=CONT test-backend.service || true; systemctl start test-backend.socket",
+  down: "systemctl stop test-backend.socket test-backend.service",
+  silent: "systemctl kill --signal=STOP test-backend.service",
+};
+/** `down` refuses connections. `silent` accepts them, and never answers. */
+export type BackendState = keyof typeof BACKEND;
+export const setBackend = (host: Host, state: BackendState): Promise<string> => host.run(BACKEND[state]);
+
+function ended({ rollout, target }: Outcome, state: Rollout["state"]): Rollout {
+  if (rollout.state === state) return rollout;
+  throw new Error(`rollout ${rollout.n} is ${rollout.state}: ${JSON.stringify([rollout.holds, target])}`);
+}
+
+export async function starterHost(owner: HostOwner, name: string, options?: EnrolledOptions): Promise<StarterHost> {
+  let seconds = 30;
+  const nextConfig = (): Desired => ({
+    version: WITH_FILES,
+    fleet: { countServices: {}, parameters: { logFiles: [NUMBERED_LOG], interval: `${seconds++}s` } },
+  });
+  const { host, fleet } = await enrolledHost(owner, name, {
+    ...options,
+    ...nextConfig(),
+    blueprint: (parse(readFileSync(STARTER, "utf8")) as { spec: object }).spec,
+    prepare: (fresh) => fresh.run("echo OTLP_TOKEN=any >>/etc/opampsupervisor/opampsupervisor.conf"),
+  });
+  let last: Rollout;
+  const rollOut = async (desired: Desired): Promise<void> => {
+    const outcome = await fleet.rollOut(desired);
+    // A change that was rolled back starts paused.
+    const isRepeated = "earlier_stop" in outcome.rollout.holds;
+    last = ended(isRepeated ? await fleet.control(outcome.rollout, "resume") : outcome, "succeeded");
+  };
+  return {
+    host,
+    changes: {
+      "configuration change": () => rollOut(nextConfig()),
+      upgrade: () => rollOut({ version: NEXT_WITH_FILES }),
+      rollback: async () => ended(await fleet.control(last, "rollback"), "rolled_back"),
+    },
+  };
+}
