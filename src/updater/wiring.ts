@@ -14,6 +14,8 @@ import { createJournal } from "./recovery/attempt-journal.ts";
 import { systemClock } from "./clock.ts";
 import { parseConfig, readLaunch, type CollectorLaunch } from "./install/collector-launch.ts";
 import { createCollectorWatch } from "./host/collector-watch.ts";
+import { prepareAhead } from "./enroll/prepare-supervisor.ts";
+import { spoolOf } from "./disk/spool-folder.ts";
 import { createConfigHandover } from "./install/config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { Downloader } from "./install/download.ts";
@@ -78,6 +80,7 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
     log,
     layout,
     service,
+    prepareStart: () => prepareAhead(settings, files, log),
     journal: createJournal(folder),
     handover: createConfigHandover({ state: folder, storageDir: supervisor.storageDir, launch, clock: systemClock }),
     download: downloader(settings, files, log),
@@ -100,7 +103,7 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
         return collectorProblem(program && (await readSupervisorVersion(program)), version, settings.distribution);
       },
     },
-    spoolDir: join(settings.stateDir, "spool"),
+    spoolDir: spoolOf(settings),
   };
   const metrics = metricsOf(settings, host, launch);
   const queues: UpdaterParts["queues"] = () => readExporters(metrics);

@@ -139,14 +139,27 @@ export class Layout {
 
   /** Makes a version the one that the supervisor starts next. Atomic for readers; the supervisor must be stopped. */
   async activate(version: string): Promise<void> {
+    const activate = await this.prepareActivation(version);
+    await activate();
+  }
+
+  /** Does the reading and copying of `activate` while the supervisor may still run, and returns the rest. */
+  async prepareActivation(version: string): Promise<() => Promise<void>> {
     const { files } = this;
     const { installDir, activation } = this.settings;
-    if ((await files.hash(this.versionBinary(version))) === undefined)
+    if (!(await files.isFile(this.versionBinary(version))))
       throw new StepError("install", `v${version} is not on disk`);
-    if (activation === "copy") return await this.activateCopy(version);
+    if (activation === "copy") {
+      const copy = await this.prepareCopy(version);
+      return async () => {
+        if (copy !== undefined) await files.rename(copy, this.stable);
+      };
+    }
     const [target, current] = [join("versions", version), join(installDir, "current")];
-    // skip an unchanged link, so that such a rollback works on a full disk
-    if ((await files.readLink(current)) !== target) await files.replaceSymlink(target, current);
+    return async () => {
+      // skip an unchanged link, so that such a rollback works on a full disk
+      if ((await files.readLink(current)) !== target) await files.replaceSymlink(target, current);
+    };
   }
 
   /** Afterwards no version is active. The supervisor must be stopped. */
@@ -155,21 +168,23 @@ export class Layout {
     await this.files.remove(activation === "symlink" ? join(installDir, "current") : this.stable);
   }
 
-  /** A rollback must work on a full disk: if the copy fails, `.previous` is renamed into place. */
-  private async activateCopy(version: string): Promise<void> {
+  /** The file that must replace the active copy, if any. For a rollback on a full disk, that is `.previous`. */
+  private async prepareCopy(version: string): Promise<string | undefined> {
     const { files, stable } = this;
     const previous = `${stable}${PREVIOUS_SUFFIX}`;
     const wanted = await files.hash(this.versionBinary(version));
     const before = await files.hash(stable);
-    if (before === wanted) return;
+    if (before === wanted) return undefined;
     await files.makeFolder(join(this.settings.installDir, "bin"));
     const isBack = (await files.hash(previous)) === wanted;
     if (before !== undefined && !isBack) await files.copyDurably(stable, previous, 0o755);
     try {
-      await files.copyDurably(this.versionBinary(version), stable, 0o755);
+      const next = `${stable}${TEMPORARY}next`;
+      await files.copyDurably(this.versionBinary(version), next, 0o755);
+      return next;
     } catch (error) {
       if (!isBack) throw error;
-      await files.rename(previous, stable);
+      return previous;
     }
   }
 

@@ -7,7 +7,9 @@ import { adaptSupervisorConfig, settingIn } from "../../domain/updater/superviso
 import { collectorProblem } from "../../domain/updater/supervisor-support.ts";
 import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { UpdaterSettings } from "../config.ts";
-import { systemFiles } from "../disk/files.ts";
+import { preparedMarkOf } from "../disk/spool-folder.ts";
+import type { Log } from "../host/service.ts";
+import { systemFiles, type Files } from "../disk/files.ts";
 import { CannotStart } from "../disk/host-folder.ts";
 import { readSupervisorBuild } from "../host/supervisor-version.ts";
 import { Layout } from "../disk/layout.ts";
@@ -23,7 +25,8 @@ export const layoutOf = ({ installDir, binary, update }: UpdaterSettings): Layou
 export async function prepareSupervisor(
   settings: UpdaterSettings,
   say: (line: string) => void,
-): Promise<"ready" | "no_collector" | "not_managed"> {
+  mayWrite = true,
+): Promise<"ready" | "outdated" | "no_collector" | "not_managed"> {
   const { manager, service } = settings.supervisor;
   if (manager !== "systemd" || service === undefined) return "not_managed";
   try {
@@ -45,11 +48,25 @@ export async function prepareSupervisor(
     if (problem !== undefined) say(`${problem}. Install the previous supervisor, and update the collector first.`);
     const adapted = build === undefined ? text : adaptSupervisorConfig(text, build);
     if (adapted === text) return "ready";
+    if (!mayWrite) return "outdated";
     const before = await stat(file);
     await systemFiles.writeDurably(await realpath(file), adapted, before.mode & 0o777, before);
     say(`Adapted ${file} to OpAMP Supervisor ${build?.version}.`);
     return "ready";
   } catch (error) {
     throw new CannotStart(`the configuration of ${service} was not adapted: ${(error as Error).message}`);
+  }
+}
+
+/**
+ * The command takes longer than the rest of a restart. An update therefore checks before the stop, and lets one start
+ * skip the command if that has nothing to do. The updater's unit may not write the supervisor's configuration.
+ */
+export async function prepareAhead(settings: UpdaterSettings, files: Files, log: Log): Promise<void> {
+  try {
+    if ((await prepareSupervisor(settings, () => undefined, false)) === "ready")
+      await files.writeDurably(preparedMarkOf(settings), "", 0o600);
+  } catch (error) {
+    log.info({ error: String(error) }, "the supervisor's configuration is checked at its start instead");
   }
 }

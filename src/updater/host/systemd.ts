@@ -87,6 +87,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
     return /^[0-9a-f]{32}$/.test(id) ? [`_SYSTEMD_INVOCATION_ID=${id}`] : undefined;
   };
   let startedAt: bigint | undefined;
+  let hasStopped = false;
 
   return {
     checkExists: async () => {
@@ -101,7 +102,9 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
       return shown.get("ActiveState") === "failed" || shown.get("SubState") === "auto-restart";
     },
     start: async () => {
-      if ((await systemctl.mainPid()) === undefined) await endOrphans(); // orphaned collectors would occupy the ports
+      // Orphaned collectors would occupy the ports. A stop has already ended them.
+      if (!hasStopped && (await systemctl.mainPid()) === undefined) await endOrphans();
+      hasStopped = false;
       startedAt = clock.nowNanos();
       await systemctl.call(["reset-failed", service]); // a start limit that was hit must not keep the old version down
       await systemctl.must("start");
@@ -110,6 +113,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
       if ((await systemctl.show("KillSignal")).get("KillSignal") !== SIGINT) await systemctl.interrupt();
       await systemctl.must("stop");
       await endOrphans();
+      hasStopped = true;
     },
     restartAtomically: async () => {
       await systemctl.call(["reset-failed", service]);

@@ -62,8 +62,11 @@ export function requireUsableConfig(config: Uint8Array): void {
     throw new StepError("preflight", "the offered configuration is empty or larger than 16 MiB");
 }
 
-export function createConfigHandover(deps: HandoverDeps): ConfigHandover {
-  const { state, storageDir, launch, clock } = deps;
+export function createConfigHandover(given: HandoverDeps): ConfigHandover {
+  // Reading the launch runs programs, so a swap reuses that of its preflight.
+  let checked: CollectorLaunch | undefined;
+  const deps = { ...given, launch: async () => checked ?? (await given.launch()) };
+  const { state, storageDir, clock } = deps;
   const { files, log } = state;
   const savedFile = join(storageDir, SAVED_CONFIG_FILE);
   const candidate = join(storageDir, CANDIDATE_FILE);
@@ -74,7 +77,8 @@ export function createConfigHandover(deps: HandoverDeps): ConfigHandover {
   };
   return {
     writeCandidate: async (config) => {
-      const text = await composeConfig(await launch(), decodeRemoteConfig(config), { clock, log });
+      checked = await given.launch();
+      const text = await composeConfig(checked, decodeRemoteConfig(config), { clock, log });
       await writeAsSupervisor(deps, candidate, text).catch((error: NodeJS.ErrnoException) => {
         if (!["EACCES", "EPERM", "EROFS", "ENOENT"].includes(String(error.code))) throw error;
         throw new StepError("preflight", `the updater cannot write to ${storageDir} (${error.code})`, error);
@@ -105,6 +109,7 @@ export function createConfigHandover(deps: HandoverDeps): ConfigHandover {
     appliedSha256: async () => (await readBackup())?.replacedBySha256,
     discardBackup,
     sweep: async () => {
+      checked = undefined;
       for (const name of await files.list(storageDir))
         if (name === CANDIDATE_FILE || name.includes(TEMPORARY)) await files.remove(join(storageDir, name));
     },

@@ -35,6 +35,8 @@ export type HostDeps = {
   log: Log;
   layout: Layout;
   service: ServiceManager;
+  /** Does the checks of the supervisor's next start ahead of its stop. Never throws. */
+  prepareStart?: () => Promise<void>;
   journal: AttemptJournal;
   handover: ConfigHandover;
   download: Downloader;

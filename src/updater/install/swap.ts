@@ -27,6 +27,8 @@ export async function swap(
   const previous = await versionBefore(host);
   const { version, archiveSha256, binarySha256, source } = binary;
   await placeVersion(binary, previous?.version ?? "", host);
+  const activate = await layout.prepareActivation(version);
+  await host.prepareStart?.();
   if ((await journal.read()).state === "none") await handover.discardBackup(); // a backup without a journal is stale
   await journal.write({
     phase: "swapping",
@@ -39,9 +41,10 @@ export async function swap(
   });
   tracker.stopping();
   host.health.deps.mending?.begin();
+  // The collector's ports are closed from here until the start.
   await service.stop();
   if (binary.config !== undefined) await handover.apply(binary.config, previous?.version ?? "");
-  await layout.activate(version);
+  await activate();
   await tracker.stepDone();
   await service.start();
   await tracker.stepDone();

@@ -1,5 +1,6 @@
 /** The files that `install-service` writes: the systemd unit and the supervisor's drop-ins, or the Windows task. */
 import { win32 } from "node:path";
+import { preparedMarkOf } from "../disk/spool-folder.ts";
 import type { UpdaterSettings } from "../config.ts";
 
 export type ServiceFile = { path: string; text: string };
@@ -141,19 +142,20 @@ export const NO_COLLECTOR = 3;
  * drop-in in /etc, written by an earlier `install-service`, hides the packaged one of the same name.
  */
 export function prepareDropIn(
-  { supervisor }: UpdaterSettings,
+  { supervisor, stateDir }: UpdaterSettings,
   program: readonly string[],
   configFile: string,
 ): ServiceFile | undefined {
   if (supervisor.manager !== "systemd" || supervisor.service === undefined) return undefined;
-  const command = commandLine([...program, "prepare-supervisor", "--config", configFile]);
+  const command = commandLine([preparedMarkOf({ stateDir }), ...program, "prepare-supervisor", "--config", configFile]);
   return {
     path: `${dropInFolder(supervisor.service)}/60-myriarch-prepare.conf`,
     text: `# Written by "myriarch-updater install-service".
 [Service]
 # Adapts the configuration to the installed supervisor, and skips the start until a collector is installed.
 # Only that answer (${NO_COLLECTOR}) skips it: a broken or missing updater must not keep the collector down.
-ExecCondition=+/bin/sh -c '"$$@"; test $$? -ne ${NO_COLLECTOR}' myriarch-prepare ${command}
+# An update checks before it stops the supervisor, and leaves a file that is good for one start.
+ExecCondition=+/bin/sh -c 'rm "$$1" 2>/dev/null && exit; shift; "$$@"; test $$? -ne ${NO_COLLECTOR}' myriarch-prepare ${command}
 `,
   };
 }
