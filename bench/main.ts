@@ -40,12 +40,13 @@ const NAMES = [
   "restart",
   "turnover",
   "watched",
+  "changes",
   "rollout",
   "fleets",
   "replicas",
 ] as const;
 const ROOT = join(import.meta.dirname, "..");
-const LIMIT_MS = 30 * 60_000;
+const LIMIT_MS = 45 * 60_000;
 const RESULTS = fileURLToPath(new URL("../docs/reference/benchmarks.md", import.meta.url));
 
 const { positionals: asked, values: options } = parseArgs({

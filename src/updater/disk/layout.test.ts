@@ -109,15 +109,18 @@ describe("the active version", () => {
     expect((await layout.active())?.binarySha256).toBe(createHash("sha256").update(content).digest("hex"));
   });
 
-  it.each(["symlink", "copy"] as const)("is switched by %s without reading a binary, once prepared", async (activation) => {
-    await layoutOf(activation).activate("0.160.0");
-    const files = { ...systemFiles };
-    const activate = await layoutOf(activation, files).prepareActivation("0.161.0");
-    expect(await layoutOf(activation).activeVersion()).toBe("0.160.0");
-    files.hash = files.copyDurably = () => Promise.reject(new Error("the ports are closed"));
-    await activate();
-    expect(await layoutOf(activation).activeVersion()).toBe("0.161.0");
-  });
+  it.each(["symlink", "copy"] as const)(
+    "is switched by %s without reading a binary, once prepared",
+    async (activation) => {
+      await layoutOf(activation).activate("0.160.0");
+      const files = { ...systemFiles };
+      const activate = await layoutOf(activation, files).prepareActivation("0.161.0");
+      expect(await layoutOf(activation).activeVersion()).toBe("0.160.0");
+      files.hash = files.copyDurably = () => Promise.reject(new Error("the ports are closed"));
+      await activate();
+      expect(await layoutOf(activation).activeVersion()).toBe("0.161.0");
+    },
+  );
 
   it("can be activated again on a full disk", async () => {
     await layoutOf("symlink").activate("0.160.0");

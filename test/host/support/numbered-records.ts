@@ -17,6 +17,7 @@ export function startSenders(owner: HostOwner, host: Host, everyMs: number): Sen
   const program = [process.execPath, join(import.meta.dirname, "numbered-senders.ts")];
   const args = [`/proc/${host.pid()}/root${NUMBERED_LOG}`, String(everyMs)];
   const child = spawn("nsenter", ["--target", host.pid(), "--net", ...program, ...args], {
+    detached: true, // a session of its own is scheduled promptly on a busy machine
     env: { PATH: process.env["PATH"] },
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
