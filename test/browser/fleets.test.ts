@@ -144,6 +144,10 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     await insertMonth(pool, "prod");
     const n = await insertSucceeded(pool, "prod", [host], atMs, POLICY);
     await feedMinutes(pool, atMs, 25, report(-5_400));
+    await pool.query("update flow_history set missing_seconds = seconds / 2 where at between $1 and $2", [
+      new Date(minutesAgo(600)),
+      new Date(minutesAgo(420)),
+    ]);
     await walkPage(world, "fleet-incident", "/fleets/prod", "otlp/<b>main</b> failed");
 
     const { page } = await borrowTab(world);
@@ -151,7 +155,7 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     await fact(page, "Last rolled out", "ddddddd").waitFor();
     await page.getByLabel("Throughput range").selectOption("720");
     await page
-      .getByRole("img", { name: /^Log records.*main<\/b>: .*awss3\/archive: .*failed: .*#1 at .*#2 at / })
+      .getByRole("img", { name: /^Log records.*main<\/b>: .*awss3\/archive: .*failed: .*#1 at .*#2 at .*incomplete/ })
       .waitFor();
     await shot(page, "fleet-throughput-30-days", true);
     const incident = problems(page);

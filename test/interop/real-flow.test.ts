@@ -41,7 +41,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow of a real collector", 
     expect((await fetch(`http://${receiver}/v1/logs`, { method: "POST", headers, body })).status).toBe(200);
   }
 
-  it("is counted exactly, and a restart begins a new run", async () => {
+  it("is counted exactly, a restart begins a new run, and only a crash is unexpected", async () => {
     const { uid } = await host.runs(OLD);
     await host.linked();
     await watchFlow(server.pool, [uid], { forMs: 600_000, everyMs: 1_000 });
@@ -66,5 +66,9 @@ describe.skipIf(skipPeers() !== undefined)("the data flow of a real collector", 
     const last = await eventually("a sample", async () => (await samples()).at(-1));
     expect(last.exporters).toMatchObject([{ id: "otlp_http/wrong", signal: "logs", queueCapacity: 1_000 }]);
     expect(last.memoryBytes).toBeGreaterThan(10 * 1024 ** 2);
+    // Neither the supervisor's bootstrap nor a new configuration is a crash.
+    expect(last.restarts).toBe(0);
+    process.kill((await host.pair()).collector.pid, "SIGKILL");
+    await expect.poll(async () => (await samples()).at(-1)?.restarts, { timeout: 90_000 }).toBe(1);
   });
 });

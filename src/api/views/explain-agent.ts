@@ -61,7 +61,7 @@ export const restartsOf = ({ updaterHealth }: AgentView, now: Date): CollectorRe
 function restartsText(agent: AgentView, now: Date): string | undefined {
   const count = restartsOf(agent, now)?.count ?? 0;
   if (count === 0) return undefined;
-  return `the collector restarted unexpectedly ${count === 1 ? "once" : `${count} times`} in the last hour`;
+  return `the collector restarted unexpectedly at least ${count === 1 ? "once" : `${count} times`} in the last hour`;
 }
 
 /** Lists the facts about an agent with their reasons, using only its row. */
