@@ -1,5 +1,4 @@
 /** Whether a plan starts rollouts, as myrctl and the web UI word it. */
-import { plural } from "../domain/plural.ts";
 import type { Schemas } from "./client.ts";
 
 type Fleet = Pick<Schemas["PlanPreview"]["fleets"][number], "outcome" | "targets" | "startsRollout">;
@@ -21,5 +20,5 @@ export function outcomeText(it: Fleet): string {
 export function rolloutsText(fleets: readonly Fleet[]): string | undefined {
   const possible = fleets.map(starts).filter((it) => it !== false);
   if (possible.length === 0) return undefined;
-  return `${possible.includes(null) ? "up to " : ""}${plural(possible.length, "rollout")}`;
+  return `${possible.includes(null) ? "up to " : ""}${possible.length} rollout${possible.length === 1 ? "" : "s"}`;
 }
