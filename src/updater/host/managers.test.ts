@@ -418,9 +418,9 @@ describe("a Windows service", () => {
     await host.activate("2.0.0");
     // The active binary is copied to `.previous`, then replaced by the new version.
     expect(calls).toEqual([
-      "versions/1.0.0/otelcol.exe > bin/otelcol.exe",
+      "versions/1.0.0/otelcol.exe > bin/otelcol.exe.tmp-next",
       ...Array.from({ length: 4 }, () => "bin/otelcol.exe > bin/otelcol.exe.previous"),
-      "versions/2.0.0/otelcol.exe > bin/otelcol.exe",
+      "versions/2.0.0/otelcol.exe > bin/otelcol.exe.tmp-next",
     ]);
     expect(readFileSync(join(root, "bin", "otelcol.exe"), "utf8")).toBe("2.0.0");
     expect(readFileSync(join(root, "bin", "otelcol.exe.previous"), "utf8")).toBe("1.0.0");
