@@ -80,10 +80,13 @@ const CALL = /^(\w+)\(\s*(?:(\w+)\.)?attributes(?:\["([^"]*)"\])?\s*,(.*)\)$/s;
 /** Whether a pattern can match different words or numbers, which a constant then replaces. */
 const isOpenEnded = (pattern: string): boolean => /\w\|\w|(?:\.|\\[dw]|\w\])[*+]/.test(pattern);
 
-/** A name that is built from the old one keeps metrics apart. */
+/** Whether a pattern matches letters outside its groups, which a replacement then loses. */
+const losesWords = (pattern: string): boolean => /[a-z]/i.test(pattern.replaceAll(/\\.|\[[^\]]*\]|\([^()]*\)/g, ""));
+
+/** A name that has all words of the old one keeps metrics apart. */
 function renaming(keys: Keys, value: string | undefined): Edit | [] {
-  if (value === undefined || value.includes("$")) return [];
-  const isPattern = keys.isPattern === true && keys.names.some(isOpenEnded);
+  if (value === undefined || (value.includes("$") && !(keys.isPattern && keys.names.some(losesWords)))) return [];
+  const isPattern = !value.includes("$") && keys.isPattern === true && keys.names.some(isOpenEnded);
   return { does: "renames", scope: "point", names: keys.names, isPattern, value };
 }
 
@@ -92,7 +95,8 @@ const NAME_CALL = /^(set|replace_pattern|replace_match)\( ?(metric\.)?name ?,( ?
 function ofNameCall([, name, , rest = ""]: RegExpExecArray, conditions: string): Edit | [] {
   const [first = "", second] = quotedIn(rest);
   if (name === "replace_match") return renaming({ names: [first.replaceAll("*", ".*")], isPattern: true }, second);
-  if (name !== "set") return isOpenEnded(first) || /^\^.*\$$/.test(first) ? renaming(keysLike(first), second) : [];
+  if (name !== "set")
+    return isOpenEnded(first) || losesWords(first) || /^\^.*\$$/.test(first) ? renaming(keysLike(first), second) : [];
   const names = Array.from(conditions.matchAll(/(?<![\w.])(?:metric\.)?name ?== ?"([^"]*)"/g), ([, it = ""]) => it);
   if (names.length > 0) return renaming({ names }, first);
   const [pattern = ""] = quotedIn(/IsMatch\((?:metric\.)?name.*/.exec(conditions)?.[0] ?? "");

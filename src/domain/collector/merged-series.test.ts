@@ -38,6 +38,7 @@ const label = (key: string): string => `attributes: {actions: [{key: ${key}, act
 const rename = (from: string, to = "c"): string => `set(metric.name, "${to}") where metric.name == "${from}"`;
 const transforms = (...all: string[]): string =>
   `metricstransform: {transforms: [${all.map((it) => `{action: update, new_name: c, include: ${it}}`).join()}]}`;
+const INSERTED = "attributes: {actions: [{key: shop, action: insert, value: a}]}";
 const BY_SHOP = "groupbyattrs: {keys: [shop]}";
 const NO_CODE = 'delete_key(datapoint.attributes, "code")';
 
@@ -72,6 +73,13 @@ test.each([
   [resource("upsert, value: '${SHOP}'", "shop"), resource("upsert, value: a", "shop")],
   ["", label("code")],
   ["", label("shop")],
+  ["", label("region")],
+  ["", ottl('replace_pattern(metric.name, "^refunds", "orders")')],
+  ["", relabel("{source_labels: [__name__], regex: a(.*), target_label: __name__, replacement: b$$1}")],
+  [
+    INSERTED,
+    `${INSERTED}, job: {static_configs: [{targets: [a]}], metric_relabel_configs: [{target_label: shop, replacement: b}]}`,
+  ],
   ["", ottl(rename("a"))],
   ["", ottl('set(datapoint.attributes["path"], "a") where metric.name == "a"')],
   ["", relabel("{target_label: code, replacement: a}")],
@@ -104,7 +112,7 @@ test.each([
   ["", resource("upsert, value: a", "shop")],
   [resource("upsert, value: a", "shop"), resource("upsert, value: b", "shop")],
   [resource("upsert, value: a", "shop"), ""],
-  ["", "attributes: {actions: [{key: shop, action: insert, value: a}]}"],
+  ["", INSERTED],
   ["", ottl('set(datapoint.attributes["shop"], "a") where datapoint.attributes["shop"] == nil')],
   ["", "job: {relabel_configs: [{target_label: shop, replacement: a}]}"],
   ["", label("deployment.environment.name")],
@@ -112,7 +120,7 @@ test.each([
   ["", "resource: {attributes: [{key: store, action: insert, from_attribute: shop}, {key: shop, action: delete}]}"],
   ["", ottl('replace_pattern(metric.name, "[.-]", "_")')],
   ["", transforms(...["a", "b"].map((it) => `${it}, operations: [{action: add_label, new_value: ${it}}]`))],
-  ["", relabel("{source_labels: [__name__], regex: a(.*), target_label: __name__, replacement: b$$1}")],
+  ["", relabel("{source_labels: [__name__], regex: (a.*), target_label: __name__, replacement: b$$1}")],
   ["", "isolationforest: {}"],
   ["homemade: {}", "homemade/renamed: {}"],
   ["", resource("upsert, from_attribute: k8s.pod.uid")],

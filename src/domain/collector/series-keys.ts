@@ -41,12 +41,9 @@ export const isSecretOrInternal = (key: string): boolean => key.startsWith("__")
 export const mayIdentify = (key: string): boolean =>
   IDENTITIES.includes(key) || !(DESCRIPTIVE.test(key) || isSecretOrInternal(key));
 
-/** These say where a source runs or who owns it, so they are the same on all of its series. */
+/** These are the same on all series of a source. A region, cluster or team can be what a source counts by. */
 export const describesDeployment = (key: string): boolean =>
-  HOSTS.includes(key) ||
-  /(?:^|[._-])(?:env|environment|deployment|region|zone|datacenter|dc|site|cluster|fleet|team|owner|tier|collector|by|revision)(?:[._-](?:name|id))?$/i.test(
-    key,
-  );
+  /^(?:deployment[._])?(?:env|environment|fleet|collector)(?:[._](?:name|id))?$/i.test(key);
 
 /** Reads the words of each alternative, such as `process.command` in `^process\.command.*`. */
 export const patternMayIdentify = (pattern: string): boolean =>

@@ -82,11 +82,12 @@ function edited(earlier: Series, step: Step): Series {
   // Points are aggregated within one resource, so that cannot make up for an instance.
   if (does === "aggregates") return without((it) => (when === "" || it.when !== "") && it.names.join() !== "instance");
   if (does === "adds") {
+    const hadOneValue = series.isOneInstance && (scope === "resource" || names.some((it) => IDENTITIES.includes(it)));
     // Some backends keep only the usual names of a resource.
     const isKept = (key: string): boolean =>
       scope === "point" || !IDENTITIES.includes(key) || names.some((it) => IDENTITIES.includes(it));
     return {
-      ...without((it) => (from.length > 0 || series.isOneInstance) && it.names.join() === names.join()),
+      ...without((it) => (from.length > 0 || hadOneValue) && it.names.join() === names.join()),
       added: [...series.added, ...names],
       copied: [...series.copied, ...from.filter(isKept)],
     };
