@@ -245,3 +245,29 @@ test("the rates of two gateways count a sender once, although each restart moves
   expect(items.find(({ name }) => name === "pay")).toMatchObject({ before: 20, after: 10, hosts: 2 });
   expect(message).toContain("pay");
 });
+
+test("a sender that moves between gateways behind a local proxy is not lost", async () => {
+  await start({ hosts: 2 });
+  for (const host of world.hosts)
+    host.reports = () => {
+      const isChanged = host.config?.batch === CORRECT;
+      const pay = count({ batch: CORRECT }) === 0 ? 3_000 : isChanged ? 0 : 6_000;
+      const counts = Object.entries({ shop: 6_000, pay }).flatMap(([name, items]) =>
+        items > 0 ? { name, count: items, pauseMs: 1_000 } : [],
+      );
+      const sent = 6_000 + pay;
+      return {
+        receivers: [{ id: "otlp", signal, accepted: sent, refused: 0 }],
+        processors: isChanged ? [{ id: "filter", signal, incoming: sent, outgoing: sent }] : [],
+        exporters: [{ id: "debug", signal, sent, failed: 0, queueSize: 0, queueCapacity: 0 }],
+        services: { attributes: [], groups: [{ signal, exporters: ["debug"], counts, unnamed: 0, rest: 0 }] },
+      };
+    };
+  await world.commit({ batch: REPAIRED, sections: sectionsOf(REPAIRED) });
+  await pass(12);
+  await change(CORRECT, [TOTAL], APPROVED);
+  expect((await shown()).services).toMatchObject({
+    lost: [],
+    items: [{ name: "pay", state: "moved" }, { name: "shop" }],
+  });
+});

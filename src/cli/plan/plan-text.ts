@@ -163,8 +163,8 @@ export function fleetFields(it: Fleet): Field[] {
     ["Policy", hasTargets ? it.policy : null],
     ["Blocked", blocked],
     ["Waits for", (it.stoppedBy ?? it.fleet) === it.fleet ? null : `fleet ${it.stoppedBy}, where the change will stop`],
-    ["Start", hasTimes ? whenOf(it.startsAt) : null],
-    ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
+    ["Start", hasTimes ? whenOf(it.startsAt, it) : null],
+    ["Estimated end", hasTimes ? whenOf(it.endsAt, it) : null],
     ["Window", hasTimes ? windowLines(it) : null],
     ["Missing on hosts", unresolvedLines(it)],
     // With a configuration change, these are listed under the effects on the data.
@@ -188,7 +188,8 @@ const describeFleet = (it: Fleet): string =>
     it.targets > 0 ? indent([table(it.waves, waveColumns(it), ""), ...gateNotes(it).map(visible)].join("\n")) : "",
   );
 
-const whenOf = (time: string | null): string => (time === null ? "never (no window is long enough)" : shortTime(time));
+const whenOf = (time: string | null, { window }: Fleet): string =>
+  time !== null ? shortTime(time) : window === null ? "-" : "never (no window is long enough)";
 
 /** The next window, and whether the rollout outlasts it. */
 function windowLines({ window, endsAt }: Fleet): string[] {
@@ -232,8 +233,8 @@ export const waveColumns = (it: Fleet): Column<Fleet["waves"][number]>[] => [
 ];
 
 const timeColumns = (it: Fleet): Column<Fleet["waves"][number]>[] => [
-  ["START", ({ size, startsAt }) => (size === 0 ? "skipped" : it.revoked === null ? whenOf(startsAt) : "blocked")],
-  ["END", ({ size, endsAt }) => (size === 0 || it.revoked !== null ? "-" : whenOf(endsAt))],
+  ["START", ({ size, startsAt }) => (size === 0 ? "skipped" : it.revoked === null ? whenOf(startsAt, it) : "blocked")],
+  ["END", ({ size, endsAt }) => (size === 0 || it.revoked !== null ? "-" : whenOf(endsAt, it))],
 ];
 
 /** Explains why a wave may have stricter gates than its policy gives it. */

@@ -134,16 +134,7 @@ export function topologyOf(config: unknown): Topology {
       const flushMs = queueFlushMs(settings);
       const path = join(feeding.map(pathOf), flushMs);
       const steps = [JSON.stringify([settings ?? {}, path.paths]), ...path.steps];
-      const blind = whyBlind(it.id, settings, path.hasDeltas);
-      return {
-        ...it,
-        ...path,
-        steps,
-        flushMs,
-        blind,
-        ...(hasPersistentQueue(settings) && { isPersistent: true }),
-        ...(it.signal === "traces" && routesByTrace(it.id, settings) && { routesByTrace: true }),
-      };
+      return { ...it, ...path, steps, flushMs, ...traitsOf(it, settings, path) };
     }),
     processors: [...new Set(pipelines.flatMap((it) => it.processors))].map((id) => {
       const settings = valueAt(config, ["processors", id]);
@@ -158,6 +149,16 @@ export function topologyOf(config: unknown): Topology {
     hasMetrics: !disablesMetrics(config),
   };
 }
+
+const traitsOf = (
+  { id, signal }: Pick<Output, "id" | "signal">,
+  settings: unknown,
+  { hasDeltas }: Path,
+): Pick<Output, "blind" | "isPersistent" | "routesByTrace"> => ({
+  blind: whyBlind(id, settings, hasDeltas),
+  ...(hasPersistentQueue(settings) && { isPersistent: true }),
+  ...(signal === "traces" && routesByTrace(id, settings) && { routesByTrace: true }),
+});
 
 function routeOf(config: unknown, exporters: readonly { id: string; settings: unknown }[]): number {
   const hosts = destinationsOf(config).map((it) => (it.kind === "unreadable" ? "" : it.name));

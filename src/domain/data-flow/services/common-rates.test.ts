@@ -52,3 +52,25 @@ test("without a common time, only the hosts that were changed together are added
   }));
   expect(serviceRows(results, [])).toMatchObject([{ before: 4, after: 2, hosts: 2 }]);
 });
+
+test("hosts that receive less give no common rate", () => {
+  const receiving = (accepted: number, all: FlowSample[]): FlowSample[] =>
+    all.map((it) => ({ ...it, receivers: [{ id: "otlp", signal: "logs", accepted, refused: 0 }] }));
+  const rows = [240, 120].map((accepted) =>
+    compare({ a: [...receiving(240, reports(0, [4, 4, 4, 4])), ...receiving(accepted, reports(6, [2, 2]))] }),
+  );
+  expect(rows.map((it) => it.length)).toEqual([1, 0]);
+});
+
+test("a host whose input is as before is shown, rather than one whose senders have left", () => {
+  const steady: HostResult = {
+    signal: "logs",
+    name: "pay",
+    state: "delivered",
+    before: 2,
+    after: 2,
+    offeredMs: MINUTE,
+  };
+  const left: HostResult = { ...steady, after: 1, isLess: true, isShifted: true, offeredMs: 0 };
+  expect(serviceRows([left, steady], [])).toMatchObject([{ after: 2, isLess: false }]);
+});

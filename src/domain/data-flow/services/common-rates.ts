@@ -3,19 +3,23 @@
  * cover the same time, and none of these hosts restarted in it. Stored as JSON.
  */
 import { MIN_ITEMS } from "../gate/baseline.ts";
-import { sumOf } from "../ledger.ts";
-import { collectorStartMs, FLOW_TIMING, type FlowSample } from "../summary.ts";
+import { sumOf, totalsOf, type Totals } from "../ledger.ts";
+import { collectorStartMs, FLOW_TIMING, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
 import { rateOf, servicesBaseline } from "./baseline.ts";
 import { addServices } from "./counts.ts";
 import { serviceKey } from "./result.ts";
+import { hasShifted } from "./shift.ts";
 
 /** `hosts`: how many are measured. `longestMs`: for how long. `everyMs`: how often, while no check has news. */
 export const COMMON_RATES = { hosts: 100, longestMs: 300_000, everyMs: 30_000 } as const;
 
 /** One service at one exporter. `pauseMs`: see `ServiceHabit`. */
-type Rate = { key: string; exporter: string; rate: number; pauseMs: number | null };
+type Rate = { key: string; signal: Signal; exporter: string; rate: number; pauseMs: number | null };
 /** `ms`: the shortest time that a host has reported for. `hosts` is keyed by UID. */
-export type Reading = { ms: number; hosts: Record<string, Rate[]> };
+export type Reading = {
+  ms: number;
+  hosts: Record<string, { rates: Rate[]; accepted: Partial<Record<Signal, number>> }>;
+};
 
 /** Measures up to `toMs`, from `lagMs` after the latest start of a collector. */
 export function readTogether(reports: ReadonlyMap<string, readonly FlowSample[]>, toMs: number, lagMs = 0): Reading {
@@ -30,9 +34,17 @@ export function readTogether(reports: ReadonlyMap<string, readonly FlowSample[]>
   });
   return {
     ms: measured.length === 0 ? 0 : Math.min(...measured.map(({ ms }) => ms)),
-    hosts: Object.fromEntries(measured.map(({ host, samples, ms }) => [host, ratesOf(samples, ms)])),
+    hosts: Object.fromEntries(
+      measured.map(({ host, samples, ms }) => [
+        host,
+        { rates: ratesOf(samples, ms), accepted: acceptedIn(totalsOf(samples)) },
+      ]),
+    ),
   };
 }
+
+const acceptedIn = ({ signals, ms }: Totals): Partial<Record<Signal, number>> =>
+  Object.fromEntries(SIGNALS.map((it) => [it, rateOf(signals[it].accepted, ms)]));
 
 function ratesOf(samples: readonly FlowSample[], ms: number): Rate[] {
   const pauses = new Map(
@@ -45,6 +57,7 @@ function ratesOf(samples: readonly FlowSample[], ms: number): Rate[] {
       const key = serviceKey({ signal, name });
       return exporters.map((exporter) => ({
         key,
+        signal,
         exporter,
         rate: rateOf(count, ms),
         pauseMs: pauses.get(key) ?? null,
@@ -59,18 +72,32 @@ export type CommonRate = { key: string; before: number; after: number; isLess: b
 /** One burst more or less must not change a rate by much. */
 const PAUSES = 4;
 
-/** Compares the hosts that both readings have, at the exporter that keeps the least of each service. */
+/**
+ * Compares the hosts that both readings have, at the exporter that keeps the least of each service. Leaves out a signal
+ * whose senders are not the same.
+ */
 export function compareReadings(before: Reading, after: Reading): CommonRate[] {
   const hosts = Object.keys(after.hosts).filter((host) => host in before.hosts);
   const grouped = (of: Reading) =>
     Map.groupBy(
-      hosts.flatMap((host) => (of.hosts[host] ?? []).map((it) => ({ ...it, host }))),
+      hosts.flatMap((host) => (of.hosts[host]?.rates ?? []).map((it) => ({ ...it, host }))),
       (it) => `${it.exporter} ${it.key}`,
     );
   const [now, ms] = [grouped(after), Math.min(before.ms, after.ms)];
-  const rows = [...grouped(before)].flatMap(([id, old]): CommonRate | [] => {
+  const earlier = grouped(before);
+  const shifted = SIGNALS.filter((signal) => {
+    const accepted = (of: Reading): number => sumOf(hosts, (host) => of.hosts[host]?.accepted[signal] ?? 0);
+    const rateIn = (all: readonly Rate[] = []): number => sumOf(all, (it) => (it.signal === signal ? it.rate : 0));
+    const rates = Array.from(new Set([...earlier.keys(), ...now.keys()]), (id) => ({
+      before: rateIn(earlier.get(id)),
+      after: rateIn(now.get(id)),
+    }));
+    return hasShifted(accepted(before) > 0 ? accepted(after) / accepted(before) : 1, rates);
+  });
+  const rows = [...earlier].flatMap(([id, old]): CommonRate | [] => {
     const [own, busiest] = [now.get(id), old.toSorted((a, b) => b.rate - a.rate)[0]];
     if (own === undefined || busiest?.pauseMs == null || PAUSES * busiest.pauseMs > ms) return [];
+    if (shifted.includes(busiest.signal)) return [];
     const [was, is] = [sumOf(old, (it) => it.rate), sumOf(own, (it) => it.rate)];
     const least = was * (1 - busiest.pauseMs / ms);
     const isLess = (least * ms) / 1000 >= MIN_ITEMS && is < 0.9 * least;

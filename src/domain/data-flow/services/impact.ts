@@ -25,11 +25,14 @@ const LABELS: Readonly<Record<ServiceState, string>> = {
 export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "before" | "after"> & {
   label: string;
   isLess: boolean;
+  isShifted?: boolean;
   hosts: number;
 };
 
 /** `offeredMs`: when its host got the change. */
 export type HostResult = ServiceResult & { offeredMs: number };
+
+type Rates = Pick<ServiceRow, "before" | "after" | "isLess" | "isShifted" | "hosts">;
 
 /** The checks of hosts whose offers are no further apart cover about the same time. */
 const TOGETHER_MS = 5_000;
@@ -38,29 +41,34 @@ const TOGETHER_MS = 5_000;
  * The rates of the hosts that were changed together with `shown`. A host that was changed later may have had the same
  * senders in between, so adding it would count them twice.
  */
-function ratesBeside(
-  shown: HostResult,
-  all: readonly HostResult[],
-): Pick<ServiceRow, "before" | "after" | "isLess" | "hosts"> {
+function ratesBeside(shown: HostResult, all: readonly HostResult[]): Rates {
   const together = all.filter((it) => Math.abs(it.offeredMs - shown.offeredMs) <= TOGETHER_MS);
   const both = together.filter((it) => it.before !== null && it.after !== null);
   const own = both.length > 0 ? both : together;
   const sum = (key: "before" | "after"): number | null =>
     own.some((it) => it[key] !== null) ? sumOf(own, (it) => it[key] ?? 0) : null;
-  return { before: sum("before"), after: sum("after"), isLess: own.some((it) => it.isLess), hosts: own.length };
+  return {
+    before: sum("before"),
+    after: sum("after"),
+    isLess: own.some((it) => it.isLess),
+    isShifted: own.some((it) => it.isShifted),
+    hosts: own.length,
+  };
 }
 
 /** Worst first. A service that one host delivers is not unknown, but a loss on one host is a loss. */
 export function serviceRows(results: readonly HostResult[], common: readonly CommonRate[]): ServiceRow[] {
   const byKey = new Map(common.map(({ key, ...rates }) => [key, rates]));
-  const rank = (it: HostResult): number => (it.isLess ? 0 : it.before ? 1 : 2);
+  // A host whose input is as before shows the effect of the change best.
+  const rank = (it: HostResult): number => (it.before ? 2 * Number(it.isShifted === true) + Number(!it.isLess) : 4);
   const rows = [...Map.groupBy(results, serviceKey)].flatMap(([key, all]): ServiceRow | [] => {
     const sorted = all.toSorted((a, b) => worstFirst(a, b) || rank(a) - rank(b) || a.offeredMs - b.offeredMs);
     const shown = sorted.find((it) => it.basis !== undefined || it.state === "delivered") ?? sorted[0];
     if (shown === undefined) return [];
     const { signal, name, state } = shown;
-    const rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
-    return { signal, name, state, label: LABELS[state], ...rates };
+    const rates: Rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
+    const label = state === "delivered" && rates.isShifted ? "Seen; the host's input has changed" : LABELS[state];
+    return { signal, name, state, label, ...rates };
   });
   return rows.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0) || (a.name < b.name ? -1 : 1));
 }
@@ -117,7 +125,14 @@ export function describeImpact(
   const head = missing.length === 0 ? [seen] : missing;
   return [
     ...head,
-    ...sentence("Sending less", less),
+    ...sentence(
+      "Sending less",
+      less.filter((it) => !it.isShifted),
+    ),
+    ...sentence(
+      "Less on the changed hosts, maybe only because senders have moved",
+      less.filter((it) => it.isShifted),
+    ),
     ...(missing.length > 0 && counted < checked ? [`Counted on ${hosts}.`] : []),
   ].join(" ");
 }

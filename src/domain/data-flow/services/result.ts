@@ -37,6 +37,8 @@ export type ServiceResult = {
   isConfirmed?: true;
   /** Neither its pauses nor a batch explain its lower rate. */
   isLess?: true;
+  /** See `hasShifted`. */
+  isShifted?: true;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

@@ -79,7 +79,13 @@ export function compareServices(
           ? evaluateAmount(count, at)
           : evaluateSilence(withYoungHabit(at, moved.includes(key)));
       const rates = { before: habit.rate, after: rateOf(count, ledger.total.ms) };
-      return { ...id, ...rates, ...verdict, ...(sendsLess(count, at) && { isLess: true }) };
+      return {
+        ...id,
+        ...rates,
+        ...verdict,
+        ...(sendsLess(count, at) && { isLess: true }),
+        ...(outlet.isShifted && { isShifted: true }),
+      };
     }),
   );
   const added = now.groups.flatMap(({ signal, counts }) =>
@@ -96,10 +102,10 @@ export function compareServices(
   return oneEach([...compared.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
 }
 
-/** Items that are not due yet, or wait in a batch, are not missing. */
+/** Items that are not due yet, wait in a batch, or no longer come to this host are not missing. */
 function sendsLess(count: number, { habit, outlet, host }: Case): boolean {
   const due = (habit.rate * (host.ledger.total.ms - outlet.lagMs - (habit.pauseMs ?? Infinity))) / 1000;
-  return due >= MIN_ITEMS && count < 0.9 * due;
+  return due >= MIN_ITEMS && count < 0.9 * due * Math.min(1, outlet.intake) && (outlet.mayCut || !outlet.isShifted);
 }
 
 const oneEach = (all: readonly ServiceResult[]): ServiceResult[] =>
@@ -154,8 +160,13 @@ function hasMoved({ habit, outlet, host, earlier, elsewhere, arrivedRate }: Case
   // One report shows that a host lacked a service only if that service never pauses for long.
   if ((habit.pauseMs ?? Infinity) <= REGULAR_MS / 4 && arrivedRate >= lostRate / 4) return true;
   const { hasAppeared, gainedRate } = elsewhere(outlet.before.signal, habit.name);
+  // Behind a sidecar or a local proxy, remote senders look local. Then the host's intake must show that they have left.
+  const share = habit.rate / outlet.before.rate;
+  const hasLeft = 1 - outlet.intake >= 0.8 * share && (!outlet.mayCut || share >= 0.25);
   // Noise on other hosts must not end a loss.
-  return hasAppeared || (earlier?.basis === undefined && hasRemoteSenders(host) && gainedRate >= lostRate / 2);
+  return (
+    hasAppeared || (earlier?.basis === undefined && (hasRemoteSenders(host) || hasLeft) && gainedRate >= lostRate / 2)
+  );
 }
 
 /** A service that began lately may be a job that has ended. It is missed only where an edited filter may have taken it. */

@@ -5,8 +5,9 @@ import { keptShare } from "../../gate/routes.ts";
 import { acceptedBy, deliveringExporters, exportedBy, ratio, sumOf, type Ledger } from "../../ledger.ts";
 import type { Scene } from "../scene.ts";
 import { SIGNALS, type Signal } from "../../summary.ts";
-import { lacksName, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
+import { lacksName, rateOf, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
 import { itemsIn, type ServiceCounts, type ServiceGroup } from "../../services/counts.ts";
+import { hasShifted } from "../../services/shift.ts";
 import { selectsServices } from "../../gate/service-streams.ts";
 
 type Counts = ReadonlyMap<string, number>;
@@ -42,6 +43,9 @@ export type Outlet = {
   /** The edited path drops some items. */
   hasDrops: boolean;
   isScrapeEdited: boolean;
+  /** What the senders now send to this host, as a share of before. 1 if the change itself could alter that. */
+  intake: number;
+  isShifted: boolean;
 };
 
 export function countsIn(groups: readonly ServiceGroup[]): Map<string, number> {
@@ -95,9 +99,30 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         ),
         hasRest: own.some(({ rest }) => rest > 0),
         ...editsOf(signal, id, scene),
+        ...shiftOf(before, counts, scene),
       };
     }),
   );
+}
+
+function shiftOf(
+  { signal, services }: GroupBaseline,
+  counts: Counts,
+  { baseline, change, ledger: { total } }: Scene,
+): Pick<Outlet, "intake" | "isShifted"> {
+  const usual = baseline.signals.find((it) => it.signal === signal)?.rate ?? 0;
+  const inputs = change.inputs.filter((it) => it.signal === signal);
+  if (usual === 0 || inputs.every((it) => it.before?.isBound === true && !it.before.isShared))
+    return { intake: 1, isShifted: false };
+  const { accepted, refused } = total.signals[signal];
+  const intake = rateOf(accepted + refused, total.ms) / usual;
+  const old = new Map(services.map(({ name, rate }) => [name, rate]));
+  const rates = Array.from(new Set([...old.keys(), ...counts.keys()]), (name) => ({
+    before: old.get(name) ?? 0,
+    after: rateOf(counts.get(name) ?? 0, total.ms),
+  }));
+  const isOwn = change.isComplete !== true || inputs.some((it) => it.isEdited === true || it.isChanged);
+  return { intake: isOwn ? 1 : intake, isShifted: hasShifted(intake, rates) };
 }
 
 function editsOf(
