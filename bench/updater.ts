@@ -65,7 +65,7 @@ const large = await makeArchive(authority, "0.162.0", [
 const archives = await serveArchives([...releases, large]);
 try {
   await compareDowntime();
-  for (const figure of [...(await measureRest()), ...(await measureLines())]) say(figure);
+  for (const measure of [measureRest, measureLines]) for (const figure of await measure()) say(figure);
   console.log(`Load average: ${loadavg()[0]?.toFixed(1)}.`);
 } finally {
   await archives.close();
