@@ -134,13 +134,17 @@ export class LineCounter {
 
 /** Larger strings would stay in the heap for longer. */
 const SLICE_BYTES = 32 * 1024;
+/** Signs of the lines that `skippedBy` finds. Searching for these costs a quarter as much as its expression. */
+const HINTS = ["\n ", "\n\t", "\n\r", "P "];
 
 /** The executable runs without an optimizing compiler, so a loop over bytes or lines would cost several times as much. */
 function countLines(lines: Buffer, skipped: RegExp): number {
   let count = 0;
   for (let at = 0; at < lines.length;) {
     const text = lines.toString("latin1", at, lines.indexOf("\n", at + SLICE_BYTES) + 1 || lines.length);
-    count += text.split("\n").length - 1 - (`\n${text}`.match(skipped)?.length ?? 0);
+    const parts = text.split("\n");
+    const maySkip = parts.indexOf("") < parts.length - 1 || /^\s/.test(text) || HINTS.some((it) => text.includes(it));
+    count += parts.length - 1 - (maySkip ? (`\n${text}`.match(skipped)?.length ?? 0) : 0);
     at += text.length;
   }
   return count;
