@@ -99,16 +99,12 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
   const talk = createConversation(deps, credentials, () => void liveness.cutEnded().catch(onError), onRefused, onError);
   const { registry, fold, delivery, receive } = talk;
   const liveness: Liveness = createLiveness({
-    pool,
+    ...deps,
     connections,
     credentials,
     fold,
-    now,
     onError,
     offlineAfterMs,
-    sweepMs: deps.sweepMs,
-    maxPartialBytes: deps.maxPartialBytes,
-    maxPartialMs: deps.maxPartialMs,
     onPartialCut: (it, isLate) => onRefused({ ...(isLate ? LATE : OUT_OF_BUFFER), ...whoOf(it) }),
     sweepOffers: talk.sweep,
     forgetAway: createForgetOffline({ pool, now, afterMs: settings.agents.forgetAfterMs }),

@@ -123,7 +123,6 @@ type Notable = Pick<FleetSample, "active"> & {
 type Stored = { fleets: (string | null)[]; notable: Notable[] };
 
 async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Stored> {
-  const found = reports.map(({ report }) => findInReport(report));
   const { rows } = await db.query<Stored>(
     `with received as (
        select * from unnest($1::uuid[], ${unpacked(2, "float8")}, ${unpacked(3, "text")}, ${unpacked(4, "text")}, ${unpacked(5, "text")},
@@ -163,26 +162,27 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
      select to_json(array(select (select fleet from wanted w where w.host = r.host) from unnest($1) with ordinality r(host, i) order by i)) as fleets,
         (select coalesce(jsonb_agg(to_jsonb(f) || jsonb_build_object('fleet', (select fleet from wanted w where w.host = f.host))), '[]')
           from facts f where "hasChanged" or active is not null or quiet is not null or "mayBeNew") as notable`,
-    [
-      reports.map(({ host }) => host),
-      ...[
-        reports.map(({ atMs }) => atMs),
-        reports.map(({ report }) => encodeReport(report)),
-        reports.map(({ report }) => ratesOf(report)),
-        found.map(deliveryOf),
-        reports.map(activeOf),
-        found.map(acceptedRate),
-        reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
-        reports.map(
-          ({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind"),
-        ),
-        reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData)),
-        reports.map(latestStartOf),
-        reports.map((it, at) => troublesOf(it, found[at])),
-      ].map(packed),
-    ],
+    [reports.map(({ host }) => host), ...columnsOf(reports).map(packed)],
   );
   return rows[0] ?? { fleets: [], notable: [] };
+}
+
+/** The parameters of `storeRound` from the second on. */
+function columnsOf(reports: readonly ReceivedFlow[]): Parameters<typeof packed>[0][] {
+  const found = reports.map(({ report }) => findInReport(report));
+  return [
+    reports.map(({ atMs }) => atMs),
+    reports.map(({ report }) => encodeReport(report)),
+    reports.map(({ report }) => ratesOf(report)),
+    found.map(deliveryOf),
+    reports.map(activeOf),
+    found.map(acceptedRate),
+    reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
+    reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind")),
+    reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData)),
+    reports.map(latestStartOf),
+    reports.map((it, at) => troublesOf(it, found[at])),
+  ];
 }
 
 function activeOf({ report, atMs }: ReceivedFlow): string {

@@ -27,11 +27,11 @@ type Deps = {
   now: () => Date;
   offlineAfterMs: number;
   /** The longest delay that a lost notification causes. Default: 10 s. */
-  sweepMs: number | undefined;
+  sweepMs?: number | undefined;
   /** Memory limit for the incomplete messages of all connections. Default: 16 times the maximum message size. */
-  maxPartialBytes: number | undefined;
+  maxPartialBytes?: number | undefined;
   /** Time limit for receiving one message. The default of one minute needs 2 Mbit/s for the largest. */
-  maxPartialMs: number | undefined;
+  maxPartialMs?: number | undefined;
   /** Called when a connection is closed because its incomplete message exceeded the time or memory limit. */
   onPartialCut: (connection: Connection, isLate: boolean) => void;
   sweepOffers: () => Promise<void>;
