@@ -3,10 +3,11 @@
  * shorter run: the number of rounds, and the supervisor (`current` or `old`).
  */
 import { loadavg } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
 import { missingOf, NEEDS } from "../scripts/testing/requirements.ts";
 import { bootHost, DOWNLOADS, type Host, type HostOwner } from "../test/host/support/host.ts";
-import { isComplete, startSenders, tally, type Senders } from "../test/host/support/numbered-records.ts";
+import { startSenders, tally, type Senders, type Sent, type Tally } from "../test/host/support/numbered-records.ts";
 import { WITH_FILES } from "../test/host/support/releases.ts";
 import { settled } from "../test/host/support/enrolled-host.ts";
 import { until } from "../test/host/support/server.ts";
@@ -27,6 +28,7 @@ const supervisor = process.argv[3] === "old" ? "old" : "current";
 const EVERY_MS = 20;
 /** Longer than an exporter's timeout and its longest wait for a retry. */
 const DRAIN_MS = 80_000;
+const COUNT_EVERY_MS = 5_000;
 const REOPEN_MS = 20_000;
 const RESTART = "systemctl restart opampsupervisor";
 
@@ -56,6 +58,17 @@ async function closedMs({ closures }: Senders, change: () => Promise<unknown>): 
   return closures.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
 }
 
+/** Waits for as long as missing records arrive. The backend runs in this process, so frequent counts would block it. */
+async function drained(host: Host, sent: Sent): Promise<Tally> {
+  for (let [least, quietMs] = [Infinity, 0]; ; quietMs += COUNT_EVERY_MS) {
+    await delay(COUNT_EVERY_MS);
+    const now = tally(host, sent);
+    const missing = now.lost.sdk + now.lost.file + now.lost.once;
+    if (missing < least) [least, quietMs] = [missing, 0];
+    if (missing === 0 || quietMs >= DRAIN_MS) return now;
+  }
+}
+
 /** Sends records during `work`, and then waits for them with the backend up. */
 async function withRecords(host: Host, what: string, work: (senders: Senders) => Promise<Figure[]>): Promise<Figure[]> {
   const senders = startSenders(owner, host, EVERY_MS);
@@ -63,8 +76,7 @@ async function withRecords(host: Host, what: string, work: (senders: Senders) =>
   const times = await work(senders);
   await setBackend(host, "up");
   const sent = await senders.stop();
-  await eventually("all records arrive", () => isComplete(tally(host, sent)), DRAIN_MS).catch(() => undefined);
-  const { lost, refused, repeated } = tally(host, sent);
+  const { lost, refused, repeated } = await drained(host, sent);
   const unit = `of ${sent.accepted.length}`;
   return [
     atMost(`${what}: lost spans of the SDK`, lost.sdk, 0, unit),
@@ -123,8 +135,8 @@ async function withBackendUp(): Promise<Figure[]> {
   return await withRecords(starter.host, "backend up", (senders) => compare(starter, senders, bare, toBare));
 }
 
-const missing = missingOf(NEEDS["host"]);
-if (missing.length > 0) throw new Error(`this benchmark needs ${missing.join(", ")}`);
+const lacking = missingOf(NEEDS["host"]);
+if (lacking.length > 0) throw new Error(`this benchmark needs ${lacking.join(", ")}`);
 try {
   useSite(await openSite((end) => ends.push(end)));
   const figures = await Promise.all([withBackendUp(), duringOutage("down", ROUNDS), duringOutage("silent", 1)]);

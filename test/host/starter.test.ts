@@ -19,5 +19,7 @@ it.skipIf(cannotBoot)("the starter loses no accepted record and no line in chang
   // This saves the wait for the next retry.
   await host.run("systemctl restart opampsupervisor");
   // Whether the SDK retries for long enough depends on this machine's speed, so only the benchmark counts its spans.
-  await test.expect.poll(() => tally(host, sent).lost, { timeout: 240_000 }).toMatchObject({ once: 0, file: 0 });
+  await test.expect
+    .poll(() => tally(host, sent).lost, { timeout: 240_000, interval: 1_000 })
+    .toMatchObject({ once: 0, file: 0 });
 });

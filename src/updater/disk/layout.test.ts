@@ -116,7 +116,7 @@ describe("the active version", () => {
       const files = { ...systemFiles };
       const activate = await layoutOf(activation, files).prepareActivation("0.161.0");
       expect(await layoutOf(activation).activeVersion()).toBe("0.160.0");
-      files.hash = files.copyDurably = () => Promise.reject(new Error("the ports are closed"));
+      files.hash = files.copyDurably = (): Promise<never> => Promise.reject(new Error("the ports are closed"));
       await activate();
       expect(await layoutOf(activation).activeVersion()).toBe("0.161.0");
     },

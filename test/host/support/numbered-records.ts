@@ -48,5 +48,3 @@ export function tally({ exports }: Host, { accepted }: Sent): Tally {
     repeated: all.length - arrived.size,
   };
 }
-
-export const isComplete = ({ lost }: Tally): boolean => Object.values(lost).every((count) => count === 0);
