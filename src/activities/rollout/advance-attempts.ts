@@ -19,7 +19,6 @@ import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { checkDataFlow } from "./check-data-flow.ts";
 import { applyEvent } from "../../store/rollout/write-lifecycle.ts";
 import { blocker } from "../../domain/rollout/blockers.ts";
-import { yieldToStops } from "../../store/offer/offers-delivery.ts";
 import { withdrawUnsentOffers } from "../../store/offer/withdraw-offers.ts";
 import { isAwaitingStop } from "../../store/stops/api-processes.ts";
 
@@ -61,7 +60,6 @@ export async function advanceHosts(
     }
     if (moves.length === 0) continue;
     advanced.hasMoved = true;
-    await yieldToStops(pool, row.fleet, moves.length);
     for (const { from, to } of await batchTransaction(pool, (tx) => writeMoves(tx, row, moves, now)))
       advanced.nextMs.set(from.host, nextEvaluationMs(evidenceOf(from, row, now), to));
   }

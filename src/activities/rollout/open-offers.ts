@@ -15,7 +15,6 @@ import { readQueueFacts } from "../../store/admission/queue-facts.ts";
 import { readNextHosts, type Search } from "../../store/admission/waiting-hosts.ts";
 import { changeAttempts } from "../../store/attempts/write-attempts.ts";
 import { checkRestarts, findUncheckedRestarts } from "../../store/data-flow/checked-restarts.ts";
-import { yieldToStops } from "../../store/offer/offers-delivery.ts";
 import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import { beginMarkedRollback } from "../../store/rollback/begin-rollback.ts";
 import { batchTransaction, indexTransaction, type Db } from "../../store/database.ts";
@@ -68,7 +67,6 @@ export async function offerInChunks(deps: RolloutDeps, at: OfferScope, limit: nu
   for (let checkingMs = 0; checkingMs < CHECKING_MS;) {
     const size = Math.min(CHUNK, limit - all.opened);
     const among = next?.slice(0, size);
-    await yieldToStops(deps.pool, at.fleet, size);
     const { opened, cancelled, unchecked } = await inTransaction(deps.pool, (tx) =>
       offerBatch(tx, { ...at, among, checksRestarts: true }, size, deps.now(), whyUnusable(deps), deps),
     );

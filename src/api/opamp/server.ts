@@ -24,7 +24,6 @@ import { createRefusalLog, whoOf, type Refused } from "./admission/refusal-log.t
 import { createRegistry } from "./ingest/registry.ts";
 import { createReports, throttledErrors } from "./admission/reports.ts";
 import { createConfigCipher } from "./effective-config/encryption.ts";
-import { createIntake, type Intake } from "./transport/intake.ts";
 import { createUpgradeHandler } from "./transport/upgrade.ts";
 import { createHttp, createWebSockets } from "./transport/transports.ts";
 import { createConnectionIdentity } from "./admission/connection-identity.ts";
@@ -68,7 +67,6 @@ export type OpampServer = {
   close(): Promise<void>;
   connections(): number;
   currentStates: CurrentStates;
-  intake: Intake;
   /** Counters since this process started. */
   stats(): OpampStats;
 };
@@ -113,9 +111,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
   const addressOf = createClientAddress(settings.server.trustedProxies ?? []);
   const admission = createAdmission({ credentials, addressOf, acceptPerSecond, chance: Math.random, now, onError });
   const openWebSocket = createWebSockets({ connections, receive, liveness, onRefused, log });
-  const intake = createIntake(connections);
   const door = createUpgradeHandler({
-    intake,
     admission,
     onError,
     onRefused: ({ code }, address) => onRefused({ code, address }),
@@ -129,7 +125,6 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
   return {
     attach: (server) => door.attach(server),
     answer: http.answer,
-    intake,
     currentStates: createCurrentStates(registry),
     connections: () => connections.size,
     stats: () => ({ connections: connections.size, ...count, messages: talk.handled }),

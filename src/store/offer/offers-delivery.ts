@@ -23,7 +23,7 @@ import { frozenAt } from "../../domain/rollout/freeze.ts";
 import type { RolloutState } from "../../domain/rollout/phases.ts";
 import { readFleetFacts, type FleetRows } from "../agent/first-installs.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
-import { notify, type Db, type Pool } from "../database.ts";
+import { notify, type Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
 import { credentialFleets, withinLimit } from "../auth/fleet-limit.ts";
 import { awaitsRestoreCheck } from "../restore-check/outage.ts";
@@ -104,18 +104,6 @@ const FLEET_LOCK = 7_319_071;
  */
 export const lockFleetDelivery = (tx: Db, fleet: string): Promise<unknown> =>
   tx.query("select pg_advisory_xact_lock($1, hashtext($2))", [FLEET_LOCK, fleet]);
-
-/** A pause hardly notices a smaller batch. */
-const LARGE_BATCH = 20;
-
-/**
- * Waits for a pause or abort that has asked for `lockFleetDelivery`. Call it before the transaction for a batch of hosts,
- * which would otherwise take the rollout's row first. It keeps no lock.
- */
-export async function yieldToStops(pool: Pool, fleet: string, hosts: number): Promise<void> {
-  if (hosts >= LARGE_BATCH)
-    await pool.query("select pg_advisory_xact_lock_shared($1, hashtext($2))", [FLEET_LOCK, fleet]);
-}
 
 /**
  * Reads one open offer per recipient: its first install, or else its oldest offer. Locks their rollouts against a new

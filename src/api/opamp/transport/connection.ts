@@ -74,8 +74,6 @@ export abstract class Connection {
   abstract sendFrame(frame: Uint8Array): boolean;
   /** Pings the agent, if the transport supports it. */
   abstract ping(): void;
-  /** Leaves incoming messages in the socket for now, if the transport has one. */
-  setSuspended(_isSuspended: boolean): void {}
   /** Closes gracefully, with a close frame if the transport has one. */
   abstract close(code: number, reason: string): void;
   /** Terminates the connection immediately, without a close handshake. */

@@ -106,18 +106,6 @@ it("replies are flushed in order at the end of the event loop turn, one per mess
   socket.destroy();
 });
 
-it("messages that arrive while reading is suspended follow in order, before the close", async () => {
-  const { socket } = await raw();
-  const connection = await ours.promise;
-  connection.setSuspended(true);
-  socket.end(Buffer.concat([frame(0x82, 1), frame(0x82, 2)]));
-  await expect.poll(() => connection.partial()?.bytes).toBe(14);
-  expect(said).toEqual([]);
-  connection.setSuspended(false);
-  await gone.promise;
-  expect(said.map(([, content]) => content)).toEqual(["01", "02"]);
-});
-
 it("pending replies are sent before a close", async () => {
   onFrame = (connection) => {
     connection.acknowledge(UID);

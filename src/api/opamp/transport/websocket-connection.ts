@@ -134,11 +134,6 @@ export class WebSocketConnection extends Connection {
     return false;
   }
 
-  override setSuspended(isSuspended: boolean): void {
-    if (isSuspended) this.ws.pause();
-    else this.ws.resume();
-  }
-
   ping(): void {
     if (this.mayWrite()) this.ws.ping();
   }
