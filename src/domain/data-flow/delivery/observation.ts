@@ -11,7 +11,7 @@ export const OBSERVATION = {
   policy: freezeFlowPolicy(dataFlow.parse({})),
   hostsPerWave: 10,
   comparisonHosts: 3,
-  /** No such policy can declare a loss as intended. So after a success, a loss becomes a warning, and then expires. */
+  /** No such policy can declare a loss as intended. So after a success, a loss becomes a warning. Only a mild one expires. */
   urgentMs: 3_600_000,
   listedMs: 24 * 3_600_000,
 } as const;
@@ -40,8 +40,8 @@ function verdictOf(
   change: FlowChange,
   succeededForMs: number | null,
 ): Verdict | null {
-  if (succeededForMs !== null && succeededForMs > OBSERVATION.listedMs) return null;
   const harms = state === "unconfirmed" ? findings.filter((it) => isHarm(it) && !isOfBackend(it, change)) : [];
+  if (succeededForMs !== null && succeededForMs > OBSERVATION.listedMs && !harms.some(isSevere)) return null;
   if (harms.length === 0)
     return isUndecided(state) || findings.some(({ action }) => action === "suspect") ? "open" : null;
   if (succeededForMs === null) return "harmful";
