@@ -3,7 +3,8 @@
  * cover the same time, and none of these hosts restarted in it. Stored as JSON.
  */
 import { MIN_ITEMS } from "../gate/baseline.ts";
-import { sumOf, totalsOf, type Totals } from "../ledger.ts";
+import { sumOf } from "../ledger.ts";
+import { findInReport } from "../rules/reports.ts";
 import { collectorStartMs, FLOW_TIMING, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
 import { rateOf, servicesBaseline } from "./baseline.ts";
 import { addServices } from "./counts.ts";
@@ -18,7 +19,7 @@ type Rate = { key: string; signal: Signal; exporter: string; rate: number; pause
 /** `ms`: the shortest time that a host has reported for. `hosts` is keyed by UID. */
 export type Reading = {
   ms: number;
-  hosts: Record<string, { rates: Rate[]; accepted: Partial<Record<Signal, number>> }>;
+  hosts: Record<string, { rates: Rate[]; intake: Partial<Record<Signal, number>> }>;
 };
 
 /** Measures up to `toMs`, from `lagMs` after the latest start of a collector. */
@@ -35,16 +36,16 @@ export function readTogether(reports: ReadonlyMap<string, readonly FlowSample[]>
   return {
     ms: measured.length === 0 ? 0 : Math.min(...measured.map(({ ms }) => ms)),
     hosts: Object.fromEntries(
-      measured.map(({ host, samples, ms }) => [
-        host,
-        { rates: ratesOf(samples, ms), accepted: acceptedIn(totalsOf(samples)) },
-      ]),
+      measured.map(({ host, samples, ms }) => [host, { rates: ratesOf(samples, ms), intake: intakeOf(samples, ms) }]),
     ),
   };
 }
 
-const acceptedIn = ({ signals, ms }: Totals): Partial<Record<Signal, number>> =>
-  Object.fromEntries(SIGNALS.map((it) => [it, rateOf(signals[it].accepted, ms)]));
+function intakeOf(samples: readonly FlowSample[], ms: number): Partial<Record<Signal, number>> {
+  const received = samples.flatMap(findInReport).filter(({ site }) => site.kind === "receiver");
+  const itemsOf = (signal: Signal): number => sumOf(received, (it) => (it.site.signal === signal ? it.measured : 0));
+  return Object.fromEntries(SIGNALS.map((it) => [it, rateOf(itemsOf(it), ms)]));
+}
 
 function ratesOf(samples: readonly FlowSample[], ms: number): Rate[] {
   const pauses = new Map(
@@ -86,13 +87,13 @@ export function compareReadings(before: Reading, after: Reading): CommonRate[] {
   const [now, ms] = [grouped(after), Math.min(before.ms, after.ms)];
   const earlier = grouped(before);
   const shifted = SIGNALS.filter((signal) => {
-    const accepted = (of: Reading): number => sumOf(hosts, (host) => of.hosts[host]?.accepted[signal] ?? 0);
+    const intake = (of: Reading): number => sumOf(hosts, (host) => of.hosts[host]?.intake[signal] ?? 0);
     const rateIn = (all: readonly Rate[] = []): number => sumOf(all, (it) => (it.signal === signal ? it.rate : 0));
     const rates = Array.from(new Set([...earlier.keys(), ...now.keys()]), (id) => ({
       before: rateIn(earlier.get(id)),
       after: rateIn(now.get(id)),
     }));
-    return hasShifted(accepted(before) > 0 ? accepted(after) / accepted(before) : 1, rates);
+    return hasShifted(intake(before) > 0 ? intake(after) / intake(before) : 1, rates);
   });
   const rows = [...earlier].flatMap(([id, old]): CommonRate | [] => {
     const [own, busiest] = [now.get(id), old.toSorted((a, b) => b.rate - a.rate)[0]];
