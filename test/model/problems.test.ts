@@ -381,3 +381,13 @@ test("fleets that fail at one destination without an error are one problem, whic
   ]);
   expect(JSON.stringify(all)).not.toContain("hunter2");
 });
+
+test("an approval is not advised while every updated host is offline", async () => {
+  await start();
+  await world.commit({ batch: CHANGED, policy: APPROVED });
+  await run(() => WELL, 8);
+  const advised = async () => (await problems()).find(({ kind }) => kind === "approval")?.action.control;
+  expect(await advised()).toBe("approve");
+  await world.setConnected(must(world.hosts.find(isChanged)), false);
+  expect(await advised()).toBeNull();
+});

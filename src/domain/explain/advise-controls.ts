@@ -53,8 +53,8 @@ export type Signs = {
   isUnreachable?: boolean;
   /** A host was reverted for its data flow. `resume` would accept that loss. */
   hasLoss?: boolean;
-  /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. */
-  flow?: Verdict | "failing" | undefined;
+  /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are. */
+  flow?: Verdict | "failing" | "offline" | undefined;
 };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
 export type Advice = { controls: ControlName[]; primary: ControlName | null };
@@ -67,7 +67,7 @@ export function advise(view: ControlView, signs: Signs): Advice {
     return { controls, primary: controls[0] ?? null };
   }
   const { controls, primary } = adviseByState(view, signs);
-  const mustWait = (signs.flow === "open" || signs.flow === "failing") && SPREADING.some((it) => it === primary);
+  const mustWait = signs.flow !== undefined && signs.flow !== "tolerated" && SPREADING.some((it) => it === primary);
   return { controls, primary: mustWait ? null : primary };
 }
 

@@ -68,7 +68,7 @@ function causeOf(it: StoppedRollout, signs: Signs): Cause {
   if (state === "waiting_approval")
     return {
       headline: `Wave ${waiting?.name ?? ""} needs ${waiting?.approval === "two_person" ? "the approval of two people" : "approval"}`,
-      evidence: [],
+      evidence: it.isUngated ? ["the policy has no data flow gate, so nothing stops a loss on the next hosts"] : [],
     };
   if (isFinalState(state)) return ofEnded(it, signs);
   const { threshold, data_flow: flow, no_evidence: lack, ...others } = holds;

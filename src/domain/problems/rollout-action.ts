@@ -23,6 +23,12 @@ const FOR_LACK: Record<Lack, string> = {
   attrition: "check why the updated hosts leave",
 };
 
+const BEFORE_CONTINUING = {
+  open: "wait until the data flow of the updated hosts is measured, which usually takes a minute or two",
+  failing: "do not continue the rollout until its updated hosts deliver their data",
+  offline: "do not continue the rollout while all its updated hosts are offline",
+};
+
 const FIX = "commit a fix, or revert the commit";
 
 /** What the hosts' failures call for. It no longer matters once a user has ended the rollout. */
@@ -37,9 +43,7 @@ export function actionOf(it: StoppedRollout, signs: Signs): Action {
     return advice(`unless this is intended, ${FIX}`);
   if (primary === null && advise(it.control, { ...signs, flow: undefined }).primary !== null)
     return advice(
-      signs.flow === "open"
-        ? "wait until the data flow of the updated hosts is measured, which usually takes a minute or two"
-        : "do not continue the rollout until its updated hosts deliver their data",
+      BEFORE_CONTINUING[signs.flow === "open" || signs.flow === "offline" ? signs.flow : "failing"],
       `myrctl status ${it.fleet}`,
     );
   if (primary === null || primary === "pause" || primary === "skip-window") return advice(withoutControl(it, signs));

@@ -21,6 +21,7 @@ export type StoppedRollout = RolloutRef &
     reason: string;
     sinceMs: number;
     total: number;
+    isUngated?: boolean;
     /** A user has ended it. */
     isDecided: boolean;
     endedBy: { reason: string } | null;

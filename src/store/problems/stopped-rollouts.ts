@@ -56,6 +56,16 @@ async function readObserved(db: Db, { fleet, n }: RolloutDetail): Promise<(Troub
   return rows;
 }
 
+async function areUpdatedOffline(db: Db, { fleet, n }: RolloutDetail): Promise<boolean> {
+  const updated = `select from attempts a where a.fleet = $1 and a.n = $2 and a.direction = 'forward' and a.phase = 'succeeded'
+    and not a.is_replaced and ${isPresent("a.host")}`;
+  const { rowCount } = await db.query(
+    `select where exists (${updated}) and not exists (${updated} and (select connected from agents where uid = a.host))`,
+    [fleet, n],
+  );
+  return rowCount === 1;
+}
+
 async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Pick<StoppedRollout, "flow" | "hosts">> {
   const hasChanged = it.counts.succeeded + it.counts.health_wait > 0;
   if (it.kind !== "change" || !hasChanged || (it.ending !== null && it.finishedAt === null)) return { hosts: [] };
@@ -63,6 +73,7 @@ async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Pick<
   const hosts = observed.filter(({ verdict }) => verdict !== "open");
   if (hosts.length > 0) return { flow: hosts[0]?.verdict, hosts };
   if (it.state !== "waiting_approval" && it.state !== "paused") return { hosts };
+  if (it.state === "waiting_approval" && (await areUpdatedOffline(db, it))) return { flow: "offline", hosts };
   const delivery = known === undefined ? await readRolloutDelivery(db, it) : known.delivery;
   return { flow: delivery?.verdict === "losing" ? "failing" : observed[0]?.verdict, hosts };
 }
@@ -101,6 +112,7 @@ export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Pro
     hasFailedCheck: waves.some(({ analysis }) => analysis?.some((one) => one.state === "failed") === true),
     lacksLeader: it.promotion?.status === "no_evidence",
     flow,
+    isUngated: it.policy.dataFlow === undefined,
     groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),
     hosts: hasStopped && hosts.length === 0 ? await readHosts(db, it) : hosts,
   };
