@@ -391,3 +391,29 @@ test("an approval is not advised while every updated host is offline", async () 
   await world.setConnected(must(world.hosts.find(isChanged)), false);
   expect(await advised()).toBeNull();
 });
+
+test("an outage during a lossy rollout keeps all its hosts, and comes before a rollback that would lose a queue", async () => {
+  await start();
+  const reportOf = (host: Host, isDown: boolean): Partial<FlowSummary> => {
+    const outgoing = isChanged(host) ? 1_500 : 3_000;
+    const queue = isDown ? { sent: 0, queueSize: 300, error: "connection refused" } : { sent: outgoing, queueSize: 0 };
+    return {
+      ...WELL,
+      processors: isChanged(host) ? [{ id: "filter", signal, incoming: 3_000, outgoing }] : [],
+      exporters: [{ id: "debug", signal, failed: 0, queueCapacity: 1_000, ...queue }],
+    };
+  };
+  await world.commit({ batch: CHANGED, policy: APPROVED });
+  await run((host) => reportOf(host, false), 6);
+  expect(await problems()).toMatchObject([{ action: { control: "rollback" } }]);
+  await run((host) => reportOf(host, true), 4);
+  const { problems: all } = await readFleetProblems(database.pool, null, now());
+  expect(
+    all
+      .map((it) => [it.hosts.length, it.action.control, it.evidence.join().includes("refused")])
+      .toSorted((a, b) => Number(a[0]) - Number(b[0])),
+  ).toEqual([
+    [1, null, false],
+    [4, null, true],
+  ]);
+});

@@ -53,7 +53,7 @@ export type Signs = {
   isUnreachable?: boolean;
   /** A host was reverted for its data flow. `resume` would accept that loss. */
   hasLoss?: boolean;
-  /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are. */
+  /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are offline or hang. */
   flow?: Verdict | "failing" | "offline" | undefined;
 };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */

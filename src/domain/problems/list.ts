@@ -9,7 +9,7 @@ import { withSenders } from "./join-senders.ts";
 import { entryOf, type Entry, type Sizes } from "./of-hosts.ts";
 import { problemOfRollout } from "./of-rollout.ts";
 import { advice, BARE, control, worstFirst, type Problem, type SymptomKind } from "./problem.ts";
-import { isObservedHarm, type StoppedRollout } from "./stopped-rollout.ts";
+import { isObservedHarm, isOfProcessor, type StoppedRollout } from "./stopped-rollout.ts";
 import { groupSymptoms, type Symptom } from "./symptoms.ts";
 
 /** `rollout`: the one with which the loss began, if it can be rolled back. */
@@ -69,7 +69,9 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
   const hosts = new Set(problem.hosts.map(({ uid }) => uid));
   const checks = rollout.hosts.flatMap(({ uid, check }) => (hosts.has(uid) ? (check ?? []) : []));
   const findings = checks.flatMap((it) => it.findings ?? []).filter(({ result }) => result !== "proved");
-  const isAtSite = (it: Symptom): boolean => findings.some((one) => isAtSiteOf(one, it));
+  const isDrop = checks.every(isOfProcessor);
+  const isAtSite = (it: Symptom): boolean =>
+    !(isDrop && it.kind === "export_failing") && findings.some((one) => isAtSiteOf(one, it));
   const isOutage = rollout.control.holds.data_flow?.flow === "outage" && problem.action.control === null;
   const outage = entries.find((it) => isOutage && it.symptoms.some((one) => hosts.has(one.host.uid) && isAtSite(one)));
   if (outage !== undefined) {
@@ -113,7 +115,21 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
   });
   if (isObservedHarm(rollout))
     problem.hosts.push(...new Set(symptoms.flatMap(({ host }) => (hosts.has(host.uid) ? [] : host))));
-  return [...others, { problem, symptoms }];
+  return [...others, { problem: sparingQueues(problem, others), symptoms }];
+}
+
+/** A rollback waits for no queue, so it would lose what another problem keeps queued on its hosts. */
+function sparingQueues(problem: Problem, others: readonly Entry[]): Problem {
+  const hosts = new Set(problem.hosts.map(({ uid }) => uid));
+  const isQueued = ({ host, trouble }: Symptom): boolean => hosts.has(host.uid) && trouble?.is === "queued";
+  return problem.action.control === "rollback" && others.some((it) => it.symptoms.some(isQueued))
+    ? {
+        ...problem,
+        action: advice(
+          "restore the exports first if you can, because a restart loses queues in memory; then roll back",
+        ),
+      }
+    : problem;
 }
 
 const SHOWN_AS: Record<TracedLoss["kind"], readonly SymptomKind[]> = {

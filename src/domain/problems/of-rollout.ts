@@ -12,7 +12,7 @@ import { asksToConfirm, heldBy, pauseOf, withoutHold, type Holds } from "../roll
 import { HELD_STATES, isFinalState } from "../rollout/phases.ts";
 import { extentText } from "./of-hosts.ts";
 import { BARE, splitReason, type Problem } from "./problem.ts";
-import { isObservedHarm, signsOf, type StoppedRollout, type TroubledHost } from "./stopped-rollout.ts";
+import { isObservedHarm, isOfProcessor, signsOf, type StoppedRollout, type TroubledHost } from "./stopped-rollout.ts";
 import { isFailureClass, type FailureClass } from "../brand.ts";
 import type { CauseGroup } from "../explain/explain-groups.ts";
 import { actionOf } from "./rollout-action.ts";
@@ -181,8 +181,10 @@ function ofCheck(
   const keeps = hosts.some((it) => it.state !== null && !it.isReverted);
   // The gate's check of an ended rollout is no longer updated.
   const isLive = keeps && (flow === "harmful" || !isFinalState(view.state));
-  const error =
-    check.error ?? check.findings?.find((it) => causeOfError(it.site, it.details?.error) !== undefined)?.details?.error;
+  const error = isOfProcessor(check)
+    ? stops.find(({ site }) => site.kind === "processor")?.details?.error
+    : (check.error ??
+      check.findings?.find((it) => causeOfError(it.site, it.details?.error) !== undefined)?.details?.error);
   const returns =
     isLive && check.returnsMs
       ? `; it is reverted at ${instantText(check.returnsMs)} unless you resume or abort first`

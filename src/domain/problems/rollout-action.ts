@@ -26,7 +26,7 @@ const FOR_LACK: Record<Lack, string> = {
 const BEFORE_CONTINUING = {
   open: "wait until the data flow of the updated hosts is measured, which usually takes a minute or two",
   failing: "do not continue the rollout until its updated hosts deliver their data",
-  offline: "do not continue the rollout while all its updated hosts are offline",
+  offline: "do not continue the rollout while all its updated hosts are offline or hang",
 };
 
 const FIX = "commit a fix, or revert the commit";

@@ -1,5 +1,5 @@
 /** What is known about a rollout that waits for a user, and what that says for or against its change. */
-import { isTrouble } from "../data-flow/finding.ts";
+import { isServiceLoss, isTrouble } from "../data-flow/finding.ts";
 import { isStop, type FlowCheck, type FlowState } from "../data-flow/gate/flow-check.ts";
 import type { Signs } from "../explain/advise-controls.ts";
 import { needsFix, type CauseGroup } from "../explain/explain-groups.ts";
@@ -36,6 +36,12 @@ export type StoppedRollout = RolloutRef &
 
 /** Its `hosts` show harm that no gate has stopped. */
 export const isObservedHarm = ({ flow }: Pick<Signs, "flow">): boolean => flow === "harmful" || flow === "tolerated";
+
+/** The check is headlined with a processor's drop. An exporter that fails too is then a second cause. */
+export function isOfProcessor({ findings = [] }: NonNullable<TroubledHost["check"]>): boolean {
+  const first = findings.find((it) => isStop(it) && !isServiceLoss(it));
+  return first?.rule === "processor_drops" || (first?.rule === "output_fell" && first.details?.processor !== undefined);
+}
 
 /** These failures leave the collector as it was. */
 const HARMLESS = [

@@ -5,6 +5,7 @@ import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { isObservedHarm, type StoppedRollout, type TroubledHost } from "../../domain/problems/stopped-rollout.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { isPresent } from "../agent/departures.ts";
+import { isUnresponsive } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_ATTEMPT, NOTABLE_ATTEMPT } from "../rollout/counts.ts";
@@ -60,7 +61,8 @@ async function areUpdatedOffline(db: Db, { fleet, n }: RolloutDetail): Promise<b
   const updated = `select from attempts a where a.fleet = $1 and a.n = $2 and a.direction = 'forward' and a.phase = 'succeeded'
     and not a.is_replaced and ${isPresent("a.host")}`;
   const { rowCount } = await db.query(
-    `select where exists (${updated}) and not exists (${updated} and (select connected from agents where uid = a.host))`,
+    `select where exists (${updated}) and not exists (${updated} and (select c.connected and ${isUnresponsive("h")} is not true
+       from agents c left join flow_hosts h on h.host = c.uid where c.uid = a.host))`,
     [fleet, n],
   );
   return rowCount === 1;
