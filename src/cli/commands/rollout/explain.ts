@@ -71,7 +71,9 @@ function sentenceBeside({ uid, says, verdict, update }: Explanation, problems: r
 /** Most statements have the form `Label: value`. A reason that repeats the statement or `said` is left out. */
 function detailField({ what, why }: Explanation["because"][number], said: string): Field {
   const [, label = "Note", value = what] = /^([A-Z][\w ]{0,24}): (.+)$/s.exec(what) ?? [];
-  return [label, `${what}\n${said}`.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
+  // Two events can have the same time.
+  const known = why.startsWith("since ") ? what : `${what}\n${said}`;
+  return [label, known.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
 }
 
 /** Consecutive lines of one step share a label. */
