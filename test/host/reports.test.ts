@@ -42,7 +42,10 @@ describe.skipIf(cannotBoot).concurrent("the reports about a host", () => {
     );
     const isRenamed = ({ attributes }: { attributes: Record<string, unknown> }): boolean =>
       attributes["service.name"] === "edge-collector" && attributes["service.version"] === "9.9.9";
-    expect((await fleet.rollOut({ blueprint: {}, config: renamed })).rollout.state).toBe("succeeded");
+    const held = (await fleet.rollOut({ blueprint: {}, config: renamed })).rollout;
+    // It gives up the starter's queue on disk.
+    expect(Object.keys(held.holds)).toEqual(["data_flow"]);
+    expect((await fleet.control(held, "resume")).rollout.state).toBe("succeeded");
     expect(await host.collector(isRenamed)).toMatchObject({ serviceName: DISTRIBUTION, version: FIRST });
     expect((await fleet.rollOut({ version: SECOND })).rollout.state).toBe("succeeded");
     expect(await host.collector(isRenamed)).toMatchObject({ serviceName: DISTRIBUTION, version: SECOND });
