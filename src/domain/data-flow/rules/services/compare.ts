@@ -177,9 +177,9 @@ function withYoungHabit(at: Case, hasMovedHere: boolean): Case {
   return isMissed ? { ...at, habit: { ...habit, rate: young.rate, pauseMs: young.pauseMs } } : at;
 }
 
-/** Where names come and go, or senders have left, a new one is no sign of a rename. */
-const hasTurnover = ({ before, intake }: Outlet): boolean =>
-  intake < 0.5 || before.services.filter(({ pauseMs }) => pauseMs === null).length > 1;
+/** Where names come and go, a new one is no sign of a rename. */
+const hasTurnover = ({ before }: Outlet): boolean =>
+  before.services.filter(({ pauseMs }) => pauseMs === null).length > 1;
 
 function evaluateSilence(at: Case): Verdict {
   const { habit, outlet, host, earlier, isProved } = at;
