@@ -39,6 +39,8 @@ export type ServiceResult = {
   isLess?: true;
   /** See `hasShifted`. */
   isShifted?: true;
+  /** For a loss: the host's input has changed too, and other hosts have gained the service, but no move is proved. */
+  mayHaveLeft?: true;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

@@ -269,6 +269,64 @@ test.each<[string, Record<string, number>, Traffic, string]>([
   expect(outcome(then(after, { ...USUAL, remote: 9 }), { other }).split(" ")[1]).toBe(state);
 });
 
+const LOCAL = { shop, audit: 300 };
+/** The same rate on average, in minutes with and without items. */
+const bursty = (count: number, atMs: number) => (Math.floor((atMs - 1) / MINUTE) % 2 === 0 ? 2 * count : 0);
+const burstyOther: Traffic = (ms) => (ms > 0 ? { shop, audit: 900 } : { shop, cart: 300, audit: bursty(300, ms) });
+test.each<[string, Record<string, number>, Traffic, Options, string]>([
+  [
+    "is swapped for another service",
+    { shop, cart: 300 },
+    then({ shop, audit: 600 }, { ...LOCAL, cart: 300 }),
+    {},
+    "passed moved",
+  ],
+  ["is swapped for more of a service", { shop: shop + 300 }, then({ shop, audit: 600 }, LOCAL), {}, "passed moved"],
+  [
+    "is swapped behind a declared drop",
+    { ...THINNED, cart: 300 },
+    then({ shop, audit: 600 }, { ...LOCAL, cart: 300 }),
+    TOTAL,
+    "passed moved",
+  ],
+  ["is swapped, and is bursty on the other host", { shop, cart: 300 }, burstyOther, {}, "passed moved"],
+  [
+    "is dropped, while a bursty one has a busy time on the other host",
+    { ...THINNED, cart: 300 },
+    burstyOther,
+    TOTAL,
+    "unconfirmed silent silence",
+  ],
+  [
+    "is dropped, while the other host gains far more than that",
+    THINNED,
+    then({ shop, audit: 6_000 }, { shop, audit: 3_000 }),
+    TOTAL,
+    "unconfirmed silent silence",
+  ],
+  [
+    "is renamed, while a bursty one has a busy time on the other host",
+    { shop, other: 300 },
+    burstyOther,
+    {},
+    "unconfirmed unnamed silence",
+  ],
+  [
+    "stops, while another host's service arrives",
+    { shop, cart: 300 },
+    then(LOCAL, { ...LOCAL, cart: 300 }),
+    {},
+    "unconfirmed silent silence",
+  ],
+])("behind a local proxy, a service that %s", (_, after, other, options, expected) => {
+  expect(outcome(then(after, LOCAL), { ...options, other })).toBe(expected);
+});
+
+test("a loss that may be a move is stated only for its host", () => {
+  const { findings } = checkOf(then({ ...THINNED, cart: 0.3 * shop }, LOCAL), { ...TOTAL, other: burstyOther });
+  expect(findings?.find(({ rule }) => rule === "service_silent")?.details?.because).toBe("shifted");
+});
+
 test("a fleet's rates count an item once, however many exporters get it", () => {
   const windows = samplesOf(() => ({ audit: 30, "audit@kafka": 30, "": 15 }), 0, false).slice(0, 2);
   expect(serviceRates(windows).map(({ name, hosts, logs }) => [name, hosts, logs])).toEqual([

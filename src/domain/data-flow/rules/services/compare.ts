@@ -85,6 +85,7 @@ export function compareServices(
         ...verdict,
         ...(sendsLess(count, at) && { isLess: true }),
         ...(outlet.isShifted && { isShifted: true }),
+        ...(mayHaveLeft(verdict, at) && { mayHaveLeft: true }),
       };
     }),
   );
@@ -107,6 +108,12 @@ function sendsLess(count: number, { habit, outlet, host }: Case): boolean {
   const due = (habit.rate * (host.ledger.total.ms - outlet.lagMs - (habit.pauseMs ?? Infinity))) / 1000;
   return due >= MIN_ITEMS && count < 0.9 * due * Math.min(1, outlet.intake) && (outlet.mayCut || !outlet.isShifted);
 }
+
+const mayHaveLeft = ({ basis, exporter }: Verdict, { habit, outlet, elsewhere }: Case): boolean =>
+  basis !== undefined &&
+  exporter === undefined &&
+  outlet.isShifted &&
+  elsewhere(outlet.before.signal, habit.name).gainedRate > 0;
 
 const oneEach = (all: readonly ServiceResult[]): ServiceResult[] =>
   [...Map.groupBy(all, serviceKey).values()].flatMap((it) => it.slice(0, 1));
@@ -150,24 +157,44 @@ function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: C
 const hasRemoteSenders = ({ baseline }: Pick<HostScene, "baseline">): boolean =>
   baseline.offered?.senders?.some(({ remote }) => remote > 0) === true;
 
-/** Whether to look for a missing service beyond the few comparison hosts. */
+/** Whether to look for a missing service beyond the few comparison hosts. A local sender may be a proxy. */
 export const mayHaveMoved = (host: Pick<HostScene, "baseline" | "check">): boolean =>
-  hasRemoteSenders(host) &&
+  (host.baseline.offered?.senders?.length ?? 0) > 0 &&
   host.check.services?.some((it) => it.state === "awaited" || it.basis === "silence") === true;
 
-function hasMoved({ habit, outlet, host, earlier, elsewhere, arrivedRate }: Case, lostRate: number): boolean {
+function hasMoved(at: Case, lostRate: number): boolean {
+  const { habit, outlet, host, earlier, elsewhere, arrivedRate } = at;
   if (earlier?.state === "moved") return true;
   // One report shows that a host lacked a service only if that service never pauses for long.
   if ((habit.pauseMs ?? Infinity) <= REGULAR_MS / 4 && arrivedRate >= lostRate / 4) return true;
   const { hasAppeared, gainedRate } = elsewhere(outlet.before.signal, habit.name);
-  // Behind a sidecar or a local proxy, remote senders look local. Then the host's intake must show that they have left.
-  const share = habit.rate / outlet.before.rate;
-  const hasLeft = 1 - outlet.intake >= 0.8 * share && (!outlet.mayCut || share >= 0.25);
   // Noise on other hosts must not end a loss.
-  return (
-    hasAppeared || (earlier?.basis === undefined && (hasRemoteSenders(host) || hasLeft) && gainedRate >= lostRate / 2)
-  );
+  const hasGained = earlier?.basis === undefined && gainedRate >= lostRate / 2;
+  return hasAppeared || (hasGained && (hasRemoteSenders(host) || hasLeft(at, lostRate)));
 }
+
+/**
+ * Behind a sidecar or a local proxy, remote senders look local, so the counts must show that a gain elsewhere is a move.
+ * The host's intake need not fall, because other senders may have come instead.
+ */
+function hasLeft(at: Case, lostRate: number): boolean {
+  const { habit, outlet, host, elsewhere } = at;
+  if (!outlet.hasSenders) return false;
+  const [share, { gainedRate, surplusRate }] = [
+    habit.rate / outlet.before.rate,
+    elsewhere(outlet.before.signal, habit.name),
+  ];
+  const isHarmless = !outlet.mayCut && renamedOf(at) < (lostRate * host.ledger.total.ms) / 2000;
+  const hasIntakeFallen = 1 - outlet.intake >= 0.8 * share && (!outlet.mayCut || share >= 0.25);
+  const isMatched = surplusRate >= lostRate / 4 && gainedRate <= 2 * habit.rate;
+  return isHarmless || hasIntakeFallen || isMatched;
+}
+
+/** The items that may be a missing service under another name. Unless names are edited, a known one is a sender's that has come. */
+const renamedOf = ({ outlet, host, elsewhere }: Case): number =>
+  sumOf([...outlet.added], ([name, count]) =>
+    host.change.editsNames === true || !elsewhere(outlet.before.signal, name).wasKnown ? count : 0,
+  );
 
 /** A service that began lately may be a job that has ended. It is missed only where an edited filter may have taken it. */
 function withYoungHabit(at: Case, hasMovedHere: boolean): Case {
@@ -191,7 +218,7 @@ function evaluateSilence(at: Case): Verdict {
   const isRegular = isKnown && (habit.pauseMs ?? Infinity) <= REGULAR_MS && host.age !== "old";
   const isUnnamed = outlet.isTouched && outlet.unnamed >= Math.max(missing, (unnamedRate * ms) / 1000);
   const isCounted = isUnnamed || outlet.dropped >= missing;
-  const isRenamed = outlet.isTouched && Math.max(outlet.renamed, outlet.unnamed) >= missing;
+  const isRenamed = outlet.isTouched && Math.max(sumOf([...outlet.added.values()], Number), outlet.unnamed) >= missing;
   // Data that had no real name may get one.
   if (isRenamed && !isCounted && lacksName(habit.name, host.baseline.services?.attributes ?? []))
     return { state: "unknown" };
@@ -212,7 +239,7 @@ function evaluateSilence(at: Case): Verdict {
   if (ms < waitMs - host.policy.windowMs / 10) return { state: isProved ? "unknown" : "awaited" };
   const [state, exporter = ""] = [
     isUnnamed ||
-    (outlet.renamed >= missing && !isCounted && !isProved && (host.change.editsNames || !hasTurnover(outlet)))
+    (!isCounted && !isProved && (host.change.editsNames || !hasTurnover(outlet)) && renamedOf(at) >= missing)
       ? "unnamed"
       : "silent",
     outlet.ids.at(-1),

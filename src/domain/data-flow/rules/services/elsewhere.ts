@@ -11,6 +11,10 @@ export type Elsewhere = {
   hasAppeared: boolean;
   /** Items per second above the baselines, without the rise that all services have there. */
   gainedRate: number;
+  /** Items per second above its busiest minutes, on the hosts where it was steady. */
+  surplusRate: number;
+  /** Some host had it before the change. */
+  wasKnown: boolean;
   /** The hosts have reported for less than a window since the change, so a gain may be chance. */
   isBrief: boolean;
   /** For how long it has been silent on all unchanged hosts where it was regular; 0 if there is no such host. */
@@ -31,6 +35,8 @@ export function createElsewhere(
     return {
       hasAppeared: hosts.some((it) => it.counts.has(name) && !it.habits.has(name)),
       gainedRate: gainOf(name, hosts, departedRate(signal, host)),
+      surplusRate: sumOf(hosts, (it) => surplusOf(name, it)),
+      wasKnown: hosts.some((it) => it.habits.has(name)),
       isBrief: hosts.length > 0 && !hosts.some(({ ms }) => covers(ms, host.policy.windowMs)),
       silentMs: isSilent ? Math.max(...regular.map(({ ms }) => ms)) : 0,
     };
@@ -52,6 +58,12 @@ function gainOf(name: string, hosts: ReturnType<typeof hostsOf>, departed: numbe
     ),
   );
   return gain > 3 * Math.sqrt(variance) ? gain : 0;
+}
+
+function surplusOf(name: string, { habits, counts, ms }: ReturnType<typeof hostsOf>[number]): number {
+  const own = habits.get(name) ?? [];
+  const above = perSecond(counts.get(name) ?? 0, ms) - sumOf(own, (it) => it.peakRate);
+  return own.every((it) => it.isEven) ? Math.max(0, above) : 0;
 }
 
 /** The items per second that the changed host no longer receives. */

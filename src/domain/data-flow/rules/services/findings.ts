@@ -15,6 +15,7 @@ const detailsOf = (own: readonly ServiceResult[]): Details => ({
     exporter: own.find((it) => it.exporter !== undefined)?.exporter,
   },
   rateBefore: sumOf(own, (it) => it.before ?? 0),
+  ...(own.some((it) => it.mayHaveLeft) && { because: "shifted" }),
 });
 
 export const lostServices =

@@ -26,9 +26,10 @@ export type Outlet = {
   lagMs: number;
   /** Items that a processor has dropped, although it dropped none before and no drop is declared. */
   dropped: number;
-  /** Items beyond the usual that have no name, and items with a name that is new. */
+  /** Items beyond the usual that have no name. */
   unnamed: number;
-  renamed: number;
+  /** The items of each name that is new on this host. */
+  added: Counts;
   /** Some services are only summed, and a missing one may be among them. */
   hasRest: boolean;
   isTouched: boolean;
@@ -43,6 +44,8 @@ export type Outlet = {
   /** The edited path drops some items. */
   hasDrops: boolean;
   isScrapeEdited: boolean;
+  /** The host gets this signal from senders, which may also connect to other hosts. */
+  hasSenders: boolean;
   /** What the senders now send to this host, as a share of before. 1 if the change itself could alter that. */
   intake: number;
   isShifted: boolean;
@@ -93,7 +96,7 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         lagMs: 2 * (route?.delayMs ?? 0) + (route?.warmUpMs ?? 0) + slowedScrapeMs(signal, scene),
         dropped: declared < 1 ? 0 : newDrops(signal, scene),
         unnamed: sumOf(own, (it) => unnamedIn(it, now.attributes)) - usual("unnamedRate"),
-        renamed: sumOf([...counts], ([name, count]) => (isNew(name) ? count : 0)),
+        added: new Map([...counts].filter(([name]) => isNew(name))),
         isScrapeEdited: change.inputs.some(
           (it) => it.signal === signal && it.isChanged && (it.after?.everyMs ?? 0) > 0,
         ),
@@ -109,11 +112,11 @@ function shiftOf(
   { signal, services }: GroupBaseline,
   counts: Counts,
   { baseline, change, ledger: { total } }: Scene,
-): Pick<Outlet, "intake" | "isShifted"> {
+): Pick<Outlet, "hasSenders" | "intake" | "isShifted"> {
   const usual = baseline.signals.find((it) => it.signal === signal)?.rate ?? 0;
   const inputs = change.inputs.filter((it) => it.signal === signal);
   if (usual === 0 || inputs.every((it) => it.before?.isBound === true && !it.before.isShared))
-    return { intake: 1, isShifted: false };
+    return { hasSenders: false, intake: 1, isShifted: false };
   const { accepted, refused } = total.signals[signal];
   const intake = rateOf(accepted + refused, total.ms) / usual;
   const old = new Map(services.map(({ name, rate }) => [name, rate]));
@@ -122,7 +125,7 @@ function shiftOf(
     after: rateOf(counts.get(name) ?? 0, total.ms),
   }));
   const isOwn = change.isComplete !== true || inputs.some((it) => it.isEdited === true || it.isChanged);
-  return { intake: isOwn ? 1 : intake, isShifted: hasShifted(intake, rates) };
+  return { hasSenders: true, intake: isOwn ? 1 : intake, isShifted: hasShifted(intake, rates) };
 }
 
 function editsOf(
