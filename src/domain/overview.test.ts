@@ -13,7 +13,7 @@ const rollout = { fleet: "edge", n: 9, reason: "threshold: 25 failed", since, ap
 
 it("the overview lists nothing when everything is healthy", () => {
   const running = { ...rollout, state: "running" };
-  const well = { nodeId: "depot-1", isAnswering: true, since: null, error: null, badDisks: 0 };
+  const well = { nodeId: "depot-1", since: null, error: null, badDisks: 0 };
   const copies = { name: "x", word: "replicated", since };
   expect(needsOf({ ...none, rollouts: [running], depots: [well], artifacts: [copies] })).toEqual([]);
 });
@@ -33,8 +33,8 @@ it("the overview sorts its items by severity, and the oldest first within a kind
     },
     held: [{ fleet: "dmz", because: "ana aborted #7", at: new Date("2026-11-28T02:00:00Z"), n: 7 }],
     depots: [
-      { nodeId: "depot-3", isAnswering: false, since, error: "timeout", badDisks: 0 },
-      { nodeId: "depot-1", isAnswering: true, since: null, error: null, badDisks: 1 },
+      { nodeId: "depot-3", since, error: "timeout", badDisks: 0 },
+      { nodeId: "depot-1", since: null, error: null, badDisks: 1 },
     ],
     artifacts: [
       { name: "otelcol 0.162.0", word: "degraded", since },

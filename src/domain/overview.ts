@@ -62,7 +62,6 @@ export type NeedFacts = {
   held: readonly { fleet: string; because: string; at: Date; n: number | null }[];
   depots: readonly {
     nodeId: string;
-    isAnswering: boolean;
     since: Date | null;
     error: string | null;
     badDisks: number;
@@ -248,14 +247,14 @@ const needOfBlocked = ({ fleet, because, at, n }: NeedFacts["held"][number]): Ne
       : `commit a different change, or remove the cause and retry ${fleet}/${n}`,
 });
 
-function needsOfDepot({ nodeId, isAnswering, since, error, badDisks }: NeedFacts["depots"][number]): Need[] {
+function needsOfDepot({ nodeId, since, error, badDisks }: NeedFacts["depots"][number]): Need[] {
   const it = { subject: nodeId, fleet: null, n: null, since };
-  if (!isAnswering)
+  if (error !== null)
     return [
       {
         ...it,
         kind: "depot_silent",
-        says: `unreachable: ${error ?? "it has never responded"}`,
+        says: `unreachable: ${error}`,
         todo: "check that the depot is running and reachable, or remove it",
       },
     ];

@@ -11,7 +11,6 @@ import { readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { readFleets } from "../../store/rollout/rollouts.ts";
 import { badArtifacts, gitErrorSince, waitingRollouts } from "../../store/views/overview.ts";
 import type { GitSummary } from "../../store/views/system.ts";
-import { isAnswering } from "./show-depot.ts";
 import { evaluateNotice, noticeState } from "../../domain/notices.ts";
 import { readNoticeFacts, readNotices } from "../../store/notify/notices.ts";
 
@@ -50,7 +49,6 @@ export async function readNeedFacts(
 
 const depotFacts = (it: DepotRow): NeedFacts["depots"][number] => ({
   nodeId: it.nodeId,
-  isAnswering: isAnswering(it),
   since: it.unansweredSince,
   error: it.error,
   badDisks: it.disks.filter(({ state }) => state !== "ok").length,
