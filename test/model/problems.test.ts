@@ -4,6 +4,7 @@ import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
+import { loadAgents, writeAgents, type AgentRecord } from "../../src/store/agent/agents.ts";
 import { readIncidentBrief } from "../../src/store/problems/briefs.ts";
 import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -64,6 +65,17 @@ const status = (query = {}, visible: string[] | null = null) =>
   showStatus({ pool: database.pool, temporalLinks: { namespace: "" }, now: now() }, visible, query);
 const problems = async (query = {}) => (await status(query)).problems;
 
+/** The workflow's own history has the headline and the action of the worst problem. */
+async function expectInHistory(): Promise<void> {
+  const { headline, action } = must((await problems())[0]);
+  for (const text of [headline, action.text]) expect(world.timeline.join("\n")).toContain(text);
+}
+
+async function recordedKinds(): Promise<string[]> {
+  const { rows } = await database.pool.query("select data->>'kind' as kind from rollout_decisions order by id");
+  return rows.map(({ kind }) => kind).filter((kind) => kind === "problem" || kind === "resolved");
+}
+
 test("three causes have three entries, worst first, which keep their start and end with the trouble", async () => {
   await start();
   expect(await status()).toMatchObject({ severity: "ok", problems: [] });
@@ -114,6 +126,10 @@ test("a host that goes offline during its update names the rollout that waits fo
   expect(await problems()).toMatchObject([
     { kind: "host_offline", severity: "error", rollout: { n: world.newest?.n } },
   ]);
+  await expectInHistory();
+  await world.setConnected(must(world.hosts.find(isChanged)), true);
+  await run(() => WELL, 2);
+  expect(await recordedKinds()).toEqual(["problem", "resolved"]);
 });
 
 test("an outage and the hold that it causes are one problem, without a rollback", async () => {
@@ -188,6 +204,25 @@ test("a crash loop is a problem, although each report looks well, and earlier cr
   expect(kinds).toEqual([[], ["host_crashing"], []]);
 });
 
+test("an unhealthy collector has a start time, and a fast crash loop its count", async () => {
+  await start();
+  const [{ uid, updaterUid }, since] = [must(world.hosts[0]), now()];
+  const write = async (id: string, fields: Partial<AgentRecord>) => {
+    const record = { ...must((await loadAgents(database.pool, [id], "")).get(id)), lastSeenAt: now(), ...fields };
+    await writeAgents(database.pool, [{ record, effectiveConfig: null }], "", now());
+  };
+  await write(uid, { healthy: false, lastSeenAt: since });
+  await run(() => WELL, 2);
+  await write(uid, { healthy: false });
+  expect(await problems()).toMatchObject([{ kind: "host_unhealthy", since: since.toISOString() }]);
+  await write(updaterUid, { collectorRestarts: { count: 7, lastAtMs: world.clock.ms() } });
+  expect(await problems()).toMatchObject([
+    { kind: "host_crashing", since: since.toISOString(), evidence: [mentioning("7")] },
+  ]);
+  await write(uid, { healthy: true });
+  expect(await problems()).toEqual([]);
+});
+
 test("the advised abort leaves one entry", async () => {
   await start();
   await change();
@@ -243,6 +278,7 @@ test.each([
       action: { control: "rollback" },
     };
     expect(all).toMatchObject([entry]);
+    await expectInHistory();
     expect(api).toMatchObject({
       state: "waiting_approval",
       problems: all,
@@ -310,6 +346,7 @@ test("a wave that will not skip an offline host is an error", async () => {
   expect(await problems()).toMatchObject([
     { kind: "host_offline", severity: "error", rollout: { n: world.newest?.n } },
   ]);
+  await expectInHistory();
 });
 
 test("a refusing memory limiter is named", async () => {

@@ -47,7 +47,8 @@ export async function loadRollout(deps: Deps, ref: RolloutRef): Promise<Loaded> 
   const view = mustView(await readView(pool, fleet, n, now()), fleet, n);
   if (recordedId === undefined) return view;
   const isRollingBack = view.ending === "rollback" && !isFinalState(view.state);
-  const problem = view.state === "paused" || isFinalState(view.state) ? await readBrief(pool, ref, now()) : undefined;
+  const isStopped = view.state === "paused" || view.state === "waiting_approval" || isFinalState(view.state);
+  const problem = isStopped ? await readBrief(pool, ref, now()) : undefined;
   return {
     ...view,
     ...(problem && { problem }),

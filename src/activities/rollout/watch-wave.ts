@@ -9,6 +9,7 @@ import type { Agenda } from "../../domain/rollout/agenda.ts";
 import { batchTransaction, transaction } from "../../store/database.ts";
 import { announceDue, attemptsPayload } from "../../store/rollout/announce.ts";
 import { hostsInFlight } from "../../store/rollout/attempts.ts";
+import { followAwaitedHosts } from "../../store/rollout/recorded-problems.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { createChangeWaiter } from "../wait-for-change.ts";
 import { advanceHosts } from "./advance-attempts.ts";
@@ -31,6 +32,8 @@ const [LOOK_MS, ANNOUNCE_MS] = [4_000, 1_000];
 const BUSY_LOOK_MS = 1_000;
 /** While a signal may be unhandled, the wait before the next check doubles within these bounds. */
 const SIGNAL_WAIT_MS = { least: 100, most: 1_600 };
+/** How often to check for offline hosts that the wave waits for. That is also checked before a wave is parked. */
+const AWAITED_MS = 20_000;
 /** A timer may fire a millisecond early. */
 const TIMER_SLACK_MS = 2;
 /** Each heartbeat is a write in Temporal. The timeout is 12 s. */
@@ -67,6 +70,7 @@ class WaveWatch {
   /** The earliest start of the next pass. A change to the rollout itself, such as a control, resets it. */
   #restsUntilMs = 0;
   #beatMs = performance.now() + BEAT_MS;
+  #awaitedMs = NEVER;
   #opened = 0;
   /** Until this time, the watcher fills freed slots itself. */
   #refillsUntilMs = 0;
@@ -88,6 +92,8 @@ class WaveWatch {
     let [busyMs, wakeMs] = [startedMs, -NEVER];
     // The check before parking has `quantumMs` 0, so it opens no offer that would stay unwatched.
     this.#refillsUntilMs = startedMs + Math.min(refillMs, quantumMs);
+    if (this.#input.n > 0 && this.#input.direction === "forward")
+      this.#awaitedMs = startedMs + Math.min(AWAITED_MS, quantumMs);
     const waking = (hear: (payload: string) => void) => (payload: string) => {
       hear(payload);
       return this.#dueMs() < wakeMs;
@@ -207,6 +213,10 @@ class WaveWatch {
     await refreshArtifactsNote(this.#deps, this.#input, at, slowdown);
     if (at.getTime() < this.#lookDueMs()) return undefined;
     [this.#isStale, this.#haveOthersChanged, this.#lookedMs] = [false, false, at.getTime()];
+    if (at.getTime() >= this.#awaitedMs) {
+      this.#awaitedMs = at.getTime() + AWAITED_MS * slowdown;
+      await followAwaitedHosts(pool, this.#input, at);
+    }
     const skipsDryRun = this.#hasFilled && at.getTime() < this.#refillsUntilMs;
     this.#look = await lookAt(this.#deps, { ...this.#input, skipsDryRun }, at);
     return this.#look.seen;

@@ -1,4 +1,5 @@
 /** What is wrong on each host, without what only follows from something else on that host. */
+import type { CollectorRestarts } from "../agents/collector-restarts.ts";
 import { causeOfError } from "../data-flow/describe/error-causes.ts";
 import type { Part } from "../flow-graph/structure.ts";
 import { FLOW_TIMING } from "../data-flow/summary.ts";
@@ -21,7 +22,10 @@ export type HostFacts = Host & {
   refusal: Refusal | null;
   /** The collector's own error, which can be empty. */
   unhealthy: string | null;
+  unhealthyMs: number | null;
   unresponsiveMs: number | null;
+  /** As its updater counts them. Read only while the collector is down, when no flow report has them. */
+  restarts: CollectorRestarts | null;
   silentMs: number | null;
   stall: { sinceMs: number; atMs: number } | null;
   reportMs: number | null;
@@ -70,6 +74,27 @@ function isCurrent(
   return isStall || (is !== "waiting" && reportMs - atMs < LINGERS_MS.failure);
 }
 
+/** A collector that is briefly healthy after each start has been down since its last metrics. */
+function downMs({ unhealthyMs, unresponsiveMs }: HostFacts): number | null {
+  const known = [unhealthyMs, unresponsiveMs].filter((ms) => ms !== null);
+  return known.length === 0 ? null : Math.min(...known);
+}
+
+const CRASH_LOOP = { restarts: 3, latestMs: 180_000 };
+
+/** A slow loop shows in the flow reports. In a fast one, the collector ends before its metrics are read. */
+function crashLoopOf(
+  host: HostFacts,
+  troubles: readonly Trouble[],
+  nowMs: number,
+): { count: number; sinceMs: number | null } | undefined {
+  const slow = troubles.find(({ restarts = 0, firstRestarts = 0 }) => restarts - firstRestarts >= 2);
+  const { count = 0, lastAtMs = null } = host.restarts ?? {};
+  if (slow !== undefined) return { count: Math.max(count, slow.restarts ?? 0), sinceMs: slow.sinceMs };
+  const isFast = count >= CRASH_LOOP.restarts && lastAtMs !== null && nowMs - lastAtMs < CRASH_LOOP.latestMs;
+  return isFast && !host.isStarting ? { count, sinceMs: downMs(host) } : undefined;
+}
+
 function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
   const plain = (kind: SymptomKind, sinceMs: number | null, note = ""): Symptom[] => [
     { host, kind, cause: host.fleet ?? "", sinceMs, note },
@@ -97,10 +122,10 @@ function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
     ...as("data_refused", at("exporter").length === 0 ? at("receiver") : []),
   ];
   if (counted.length > 0) return [...counted, ...as("component_complains", unrelated)];
-  const crashes = troubles.find(({ restarts = 0, firstRestarts = 0 }) => restarts - firstRestarts >= 2);
+  const crashes = crashLoopOf(host, troubles, nowMs);
   if (crashes !== undefined)
-    return plain("host_crashing", crashes.sinceMs, `${crashes.restarts} unexpected restarts in the last hour`);
-  if (host.unhealthy !== null) return host.isStarting ? [] : plain("host_unhealthy", null, host.unhealthy);
+    return plain("host_crashing", crashes.sinceMs, `${crashes.count} unexpected restarts in the last hour`);
+  if (host.unhealthy !== null) return host.isStarting ? [] : plain("host_unhealthy", downMs(host), host.unhealthy);
   if (host.unresponsiveMs !== null) return plain("host_unresponsive", host.unresponsiveMs);
   // An older server has stored the report.
   if (host.stall !== null && host.stall.atMs === host.reportMs) return plain("export_failing", host.stall.sinceMs);

@@ -71,8 +71,12 @@ export type Decision =
   | VerdictDecision
   /** Updated hosts that had been down or unhealthy for a while when a user stopped the rollout. */
   | { kind: "stuck"; names: string[] }
-  /** Why the rollout is stopped, and what to do. `isNamed`: the event before it has the headline. */
-  | { kind: "problem"; problem: Brief; isNamed: boolean }
+  /**
+   * What is wrong, and what to do. `isNamed`: the event before it has the headline. `isUnheld`: no hold shows it, so a
+   * decision `resolved` follows when it ends.
+   */
+  | { kind: "problem"; problem: Brief; isNamed: boolean; isUnheld?: true }
+  | { kind: "resolved"; headline: string }
   | { kind: "thaw"; freeze: string; reason: string; by: string | null }
   // Database triggers write the next four kinds.
   | { kind: "ending"; ending: Ending; by: string; reason: string }

@@ -35,6 +35,8 @@ export function describeDecision(it: Decision, link: string, times = 1): Line[] 
       ];
     case "problem":
       return describeProblem(it);
+    case "resolved":
+      return [{ summary: `no longer applies: ${it.headline}` }];
     case "thaw":
       return [{ summary: `freeze "${it.reason}" ${it.by === null ? "has ended" : `lifted by ${it.by}`}` }];
     case "ending":

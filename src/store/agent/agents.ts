@@ -2,6 +2,7 @@
  * The state that agents report. The replica with the connections writes it in batches, one statement per table. The
  * caller limits string lengths; this module only replaces NUL, which PostgreSQL cannot store.
  */
+import type { CollectorRestarts } from "../../domain/agents/collector-restarts.ts";
 import type { Validity } from "../../domain/agents/client-certificates.ts";
 import { agentChangePayloads, type AgentChange } from "../../domain/agents/agent-change.ts";
 import type { BuildIdentity } from "../../domain/agents/build-identity.ts";
@@ -77,6 +78,8 @@ export type AgentRecord = {
   /** Its ports, and the digests of its other inputs. */
   watchedInputs?: string[] | null;
   collectorUid: string | null;
+  /** Set while an updater reports unexpected restarts of its collector. */
+  collectorRestarts?: CollectorRestarts | null;
   updateAttempt: unknown;
   packageStatus: unknown;
   /** The replica that last had the agent's connection, or null if that replica is dead. Set only by `loadAgents`. */
@@ -95,6 +98,7 @@ const COLUMNS = `uid, ${agentKind("a")} as kind, kind_reason as "kindReason", wa
   applied_config_hash as "appliedConfigHash", failed_config_hash as "failedConfigHash",
   failed_config_error as "failedConfigError", failed_config_at as "failedConfigAt", components_hash as "componentsHash",
   pipelines, receives_data as "receivesData", startup_identity as "startupIdentity", host_credential as "hostCredential",
+  collector_restarts as "collectorRestarts",
   collector_uid as "collectorUid", update_attempt as "updateAttempt", package_status as "packageStatus", replica`;
 
 /** Loads the rows of these agents, skipping unknown UIDs. `self` is the calling replica. */
@@ -173,6 +177,7 @@ const WRITTEN: readonly Column[] = [
   ["pipelines", "text", ({ record }) => json(record.pipelines)],
   ["receives_data", "boolean", ({ record }) => record.receivesData === true],
   ["collector_uid", "uuid", ({ record }) => record.collectorUid],
+  ["collector_restarts", "jsonb", ({ record }) => json(record.collectorRestarts ?? null)],
   ["update_attempt", "jsonb", ({ record }) => json(record.updateAttempt)],
   ["package_status", "jsonb", ({ record }) => json(record.packageStatus)],
   ["effective_config", "bytea", ({ effectiveConfig }) => effectiveConfig],
@@ -193,15 +198,18 @@ const SPECIAL: Readonly<Record<string, string>> = {
   effective_config: "coalesce(excluded.effective_config, agents.effective_config)",
 };
 const HAS_LOST_CONFIG = "(excluded.remote_config_hash is null and agents.remote_config_hash is not null)";
+const unhealthySince = (old: string, isHealthy: string, now: string): string =>
+  `unhealthy_since = case when ${isHealthy} then null when ${old}.healthy then ${now} else ${old}.unhealthy_since end`;
 const UPSERT = (() => {
   const names = WRITTEN.map(([name]) => name);
   const values = names.map((name) => ARRAYS[name] ?? `r.${name}`);
   const changes = names.slice(1).map((name) => `${name} = ${SPECIAL[name] ?? `excluded.${name}`}`);
-  return `insert into agents (${names.join(", ")}, replica, changed_at, first_seen_at, drift_due)
+  return `insert into agents (${names.join(", ")}, replica, changed_at, first_seen_at, drift_due, unhealthy_since)
     select ${values.join(", ")}, $${names.length + 1}::text, $${names.length + 2}::timestamptz, r.last_seen_at,
-      r.effective_config is not null
+      r.effective_config is not null, case when not r.healthy then r.last_seen_at end
     from unnest(${WRITTEN.map(([, type], i) => `$${i + 1}::${type}[]`).join(", ")}) as r(${names.join(", ")})
     on conflict (uid) do update set ${changes.join(", ")}, changed_at = excluded.changed_at,
+      ${unhealthySince("agents", "excluded.healthy", "excluded.last_seen_at")},
       ${["hash", "at", "by"].map((it) => `sent_config_${it} = case when not ${HAS_LOST_CONFIG} then agents.sent_config_${it} end`).join(", ")},
       drift_due = agents.drift_due or excluded.drift_due or (excluded.remote_config_status = 1
         and (agents.remote_config_status, agents.remote_config_hash) is distinct from (1, excluded.remote_config_hash)),
@@ -237,9 +245,11 @@ export async function writeStatuses(
         sequence_num = r.seq, healthy = r.healthy, healthy_since = to_timestamp(r.since / 1000.0),
         start_time_nanos = r.start, unhealthy_components = r.unhealthy, health_status = r.status, last_error = r.error,
         health = substring($2::bytea from r.at for r.size), pipelines = r.pipelines, update_attempt = r.attempt,
-        package_status = r.package
+        package_status = r.package, collector_restarts = r.restarts,
+        ${unhealthySince("a", "r.healthy", "to_timestamp(r.seen / 1000.0)")}
        from jsonb_to_recordset($1) as r(uid uuid, seen bigint, seq numeric, healthy boolean, since bigint, start bigint,
-         unhealthy text[], status text, error text, at int, size int, pipelines text[], attempt jsonb, package jsonb)
+         unhealthy text[], status text, error text, at int, size int, pipelines text[], attempt jsonb, package jsonb,
+         restarts jsonb)
       where a.uid = r.uid and a.replica = $3 returning a.uid`,
     [jsonb(ordered.map((record, i) => statusOf(record, starts[i]))), Buffer.concat(reports), replica, now],
   );
@@ -261,6 +271,7 @@ const statusOf = (record: AgentRecord, at: number | undefined) => ({
   pipelines: record.pipelines,
   attempt: record.updateAttempt,
   package: record.packageStatus,
+  restarts: record.collectorRestarts ?? undefined,
 });
 
 /** Notifies workers and event streams of the changed hosts when the transaction commits. */

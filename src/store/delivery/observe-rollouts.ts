@@ -14,6 +14,8 @@ import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../data-
 import { transaction, type Pool } from "../database.ts";
 import { announce } from "../rollout/announce.ts";
 import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
+import { setNeedsSignal } from "../rollout/open-rollouts.ts";
+import { recordUnheldProblem } from "../rollout/recorded-problems.ts";
 import { readRollout, readWaves, type RolloutRow } from "../rollout/rollouts.ts";
 import { claimObservations, readObservations, writeObservation, type Observation } from "./observations.ts";
 
@@ -99,12 +101,15 @@ async function observe(
   return result;
 }
 
-/** Whoever was asked for an approval hears of a loss. */
+/** Whoever was asked for an approval hears of a loss, and the history of an open rollout shows it. */
 const announceVerdicts = (pool: Pool, { fleet, n }: RolloutRow, now: Date): Promise<void> =>
   transaction(pool, async (tx) => {
     const row = await readRollout(tx, fleet, n, "update");
     if (row === undefined) return;
     const wave = (await readWaves(tx, fleet, n)).find(({ state }) => state === "waiting_approval");
     if (wave !== undefined && row.ending === null) await noteApprovalNeeded(tx, row, wave, now);
+    const isRecorded = row.finishedAt === null && row.ending === null && (await recordUnheldProblem(tx, row, now));
+    // Between waves, no watcher would report the decision.
+    if (isRecorded) await setNeedsSignal(tx, row, true);
     await announce(tx, fleet, n, row.state, "steps");
   });

@@ -2,7 +2,7 @@
 import { rolloutOf, type TracedLoss } from "../../domain/data-flow/delivery/incident.ts";
 import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { briefOf, type Brief } from "../../domain/problems/brief.ts";
-import { problemOfIncident } from "../../domain/problems/list.ts";
+import { problemOfIncident, problemsOfFleets } from "../../domain/problems/list.ts";
 import type { StoppedRollout } from "../../domain/problems/stopped-rollout.ts";
 import type { Problem } from "../../domain/problems/problem.ts";
 import { describeHolds } from "../../domain/rollout/blockers.ts";
@@ -14,7 +14,7 @@ import { getRollout, type RolloutDetail } from "../rollout/rollouts.ts";
 import { readRolloutProblems, totalsOf } from "./fleet-problems.ts";
 import { readSymptoms } from "./read-symptoms.ts";
 import { needsUser, readStopped } from "./stopped-rollouts.ts";
-import { readFleetSizes } from "./troubled-hosts.ts";
+import { findAwaitedHosts, readFleetSizes } from "./troubled-hosts.ts";
 
 /** The transaction that sets a hold or asks for an approval derives the state only at its end. */
 function withDerivedState(it: RolloutDetail): RolloutDetail {
@@ -38,6 +38,15 @@ export async function readProblem(db: Db, name: RolloutName, now: Date): Promise
 export async function readBrief(db: Db, name: RolloutName, now: Date): Promise<Brief | undefined> {
   const problem = await readProblem(db, name, now);
   return problem === undefined || problem.severity === "waiting" ? undefined : briefOf(problem);
+}
+
+/** A running rollout has no entry of its own. The entry of the offline hosts that it waits for names it. */
+export async function readWaitBrief(db: Db, name: RolloutName, now: Date): Promise<Brief | undefined> {
+  const symptoms = await readSymptoms(db, [name.fleet], now, await findAwaitedHosts(db, name));
+  if (symptoms.length === 0) return undefined;
+  const sizes = totalsOf(await readFleetSizes(db, [name.fleet], now));
+  const problem = problemsOfFleets({ symptoms, sizes, rollouts: [], incidents: [] }).find((it) => it.rollout !== null);
+  return problem && briefOf(problem);
 }
 
 export async function readIncidentBrief(

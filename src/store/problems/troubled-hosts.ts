@@ -13,6 +13,7 @@ import type { Db } from "../database.ts";
 import { isNotReceiving } from "../delivery/host-silence.ts";
 import { msOf } from "../epoch-ms.ts";
 import { APPLIED } from "../flow-graph/graph-hosts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 const HOSTS = `agents a left join wanted w on w.host = a.uid left join flow_hosts h on h.host = a.uid
   where a.kind = 'collector' and not ${hasDeparted("a.uid")} and ${withinLimit("$1", "w.fleet")}`;
@@ -39,6 +40,9 @@ export async function readTroubledHosts(
         case when not a.connected then ${msOf("a.last_seen_at")} end as "offlineMs", ${REFUSAL} as refusal,
         case when not a.connected then ${AWAITED_BY} end as "awaitedBy", encode(${APPLIED}, 'hex') as config,
         case when not ${isHealthyAgent("a")} then a.last_error end as unhealthy,
+        case when not a.healthy then ${msOf("a.unhealthy_since")} end as "unhealthyMs",
+        case when a.connected and (not a.healthy or ${isUnresponsive("h")}) then (select collector_restarts from agents u where u.collector_uid = a.uid
+          and u.kind = 'updater' and u.link = 'linked' order by u.last_seen_at desc limit 1) end as restarts,
         case when ${isUnresponsive("h")} then ${msOf("coalesce((select max(at) from flow_samples where host = h.host), h.at)")} end as "unresponsiveMs",
         case when ${isNotReceiving("h")} then ${msOf("h.received_at")} end as "silentMs",
         case when ${isNotDelivering("h")} then jsonb_build_object('sinceMs', ${msOf("h.stalled_since")}, 'atMs', ${msOf("h.stalled_at")}) end as stall,
@@ -53,6 +57,15 @@ export async function readTroubledHosts(
     [visible, new Date(now.getTime() - STARTING_MS), only],
   );
   return rows;
+}
+
+/** The offline hosts that a rollout waits for. */
+export async function findAwaitedHosts(db: Db, { fleet, n }: RolloutName): Promise<string[]> {
+  const { rows } = await db.query<{ uid: string }>(
+    `select a.uid from wanted w join agents a on a.uid = w.host where w.fleet = $1 and case when not a.connected then ${AWAITED_BY} end = $2`,
+    [fleet, n],
+  );
+  return rows.map(({ uid }) => uid);
 }
 
 export type FleetSize = { fleet: string | null; total: number; reporting: number };

@@ -1,12 +1,10 @@
 /** Stores the decisions of a rollout, for its Temporal history. Write them with the rollout's row locked. */
 import { plural } from "../../domain/plural.ts";
-import { isNamedIn, type Brief } from "../../domain/problems/brief.ts";
 import { NAMED_HOSTS, paceOf } from "../../domain/story/decisions.ts";
 import type { ControlDecision, Decision, HostsDecision, StoredDecision } from "../../domain/story/decisions.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
-import { readBrief } from "../problems/briefs.ts";
 import { ITS_ATTEMPT } from "./counts.ts";
 import type { RolloutName } from "./rollout-name.ts";
 
@@ -25,24 +23,6 @@ export async function recordDecision(tx: Db, { fleet, n }: RolloutName, decision
          > $3::timestamptz - $6::int * interval '1 ms' then $3::timestamptz + $6::int * interval '1 ms' else $3 end)`,
     [fleet, n, now, topic, jsonb(decision), everyMs, firstWaits],
   );
-}
-
-/**
- * Records the cause and the advised action of a stopped rollout. `reason`: that of a stop that has just happened.
- * Without it, only a new cause or action is recorded.
- */
-export async function recordProblem(tx: Db, name: RolloutName, reason: string | undefined, now: Date): Promise<void> {
-  const problem = await readBrief(tx, name, now);
-  if (problem === undefined) return;
-  const { rows } = await tx.query<{ last: Brief }>(
-    "select data->'problem' as last from rollout_decisions where fleet = $1 and n = $2 and data->>'kind' = 'problem' order by id desc limit 1",
-    [name.fleet, name.n],
-  );
-  const isSame = rows.some(
-    ({ last }) => last.headline === problem.headline && last.action.text === problem.action.text,
-  );
-  if (reason !== undefined || !isSame)
-    await recordDecision(tx, name, { kind: "problem", problem, isNamed: isNamedIn(reason ?? "", problem) }, now);
 }
 
 /** Records what has just happened to the current attempts of these hosts, for each wave and direction. */

@@ -5,7 +5,7 @@ import type { CancelCode } from "../../domain/rollout/attempt/transition.ts";
 import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_TARGET } from "./counts.ts";
-import { recordProblem } from "./decisions.ts";
+import { recordProblem } from "./recorded-problems.ts";
 import { readHeadline, readRefusal } from "./headline.ts";
 import type { BlockedChange } from "./rollouts.ts";
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";

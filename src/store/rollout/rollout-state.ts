@@ -25,7 +25,8 @@ import { readForecastResults } from "../data-flow/forecasts.ts";
 import { readWaveFlows } from "../data-flow/wave-flow.ts";
 import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
 import { readAwaitedHosts } from "../rollback/awaited-hosts.ts";
-import { recordProblem, recordThaws } from "./decisions.ts";
+import { recordThaws } from "./decisions.ts";
+import { recordProblem } from "./recorded-problems.ts";
 import { readTroubles } from "./host-watches.ts";
 import { WAITING_INTENTS } from "./open-rollouts.ts";
 import {

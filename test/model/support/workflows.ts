@@ -43,8 +43,10 @@ function fail(...details: unknown[]): never {
   throw new Error(`the engine logged a problem: ${JSON.stringify(details)}`);
 }
 
-/** `paths` collects the paths that the workflows take. */
-export function startWorkflows(pool: Pool, listener: Listener, clock: Clock, paths: Set<string>): Workflows {
+/** `paths` collects the paths that the workflows take, and `timeline` the failures and decisions in their histories. */
+type Seen = { paths: Set<string>; timeline: string[] };
+
+export function startWorkflows(pool: Pool, listener: Listener, clock: Clock, { paths, timeline }: Seen): Workflows {
   const server = new Server(WORKFLOWS, clock);
   const planner = { isPoked: true, fingerprint: "" };
   const poke = (): void => void (planner.isPoked = true);
@@ -60,6 +62,13 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock, pat
   };
   const activities = createRolloutActivities({ ...deps, readEffective: (plain) => JSON.parse(plain.toString()) });
   Object.assign(server.activities, activities, { observeWave: recordingPaths(activities, clock, paths) });
+  for (const name of ["decision", "failure"] as const)
+    Object.assign(server.activities, {
+      [name]: (event: Parameters<RolloutActivities["decision"]>[0]) => {
+        timeline.push(event.summary);
+        return activities[name](event);
+      },
+    });
   const waker = createWaveWaker(deps, () => undefined);
   const turn = async (): Promise<void> => {
     if (planner.isPoked) {

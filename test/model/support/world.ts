@@ -76,6 +76,8 @@ export class World {
   observe: (event: Event) => void = () => undefined;
   git: Git = { fleets: [EDGE], inventory: {} };
   readonly revoked = new Set<string>();
+  /** The decisions in the workflows' histories. */
+  readonly timeline: string[] = [];
   /** The paths that the workflows have taken, such as "a wave was parked". */
   readonly paths = new Set<string>();
   readonly hasFlow: boolean;
@@ -94,7 +96,7 @@ export class World {
     this.#updater = updater;
     this.#database = database;
     this.#hosts = createHosts(database.pool, this.clock, hasHandover, hasFlow);
-    this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock, this.paths);
+    this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock, this);
   }
 
   /** Hosts `h1`, `h2` and so on, without a configuration, and no commit yet. */
@@ -341,7 +343,7 @@ export class World {
 
   /** Restarts the worker, and discards all running workflows. */
   async restart(): Promise<void> {
-    this.#workflows = startWorkflows(this.#database.pool, this.#database.newListener(), this.clock, this.paths);
+    this.#workflows = startWorkflows(this.#database.pool, this.#database.newListener(), this.clock, this);
     await this.#rest();
   }
 

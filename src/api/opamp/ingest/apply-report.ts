@@ -6,6 +6,7 @@ import { agentErrorText } from "../../../domain/agents/agent-error.ts";
 import { identityOf } from "../../../domain/agents/build-identity.ts";
 import { classifyAgent } from "../../../domain/agents/classify.ts";
 import { reviewCleanExit, type ConfigHealth } from "../../../domain/agents/clean-exit.ts";
+import { readRestarts } from "../../../domain/agents/collector-restarts.ts";
 import { healthAfter, unhealthyComponents } from "../../../domain/agents/health-since.ts";
 import { pipelinesOf } from "../../../domain/agents/evaluate-health.ts";
 import { receivesData } from "../../../domain/agents/receives-data.ts";
@@ -290,9 +291,13 @@ function applyHealth(record: AgentRecord, health: ComponentHealth, rawHealth: Bu
   const raw =
     rawHealth === undefined || isRedacted ? encodeHealth({ ...health, lastError: record.lastError }) : rawHealth;
   record.health = raw.length > MAX_HEALTH_BYTES ? null : Buffer.from(raw);
-  const update = health.componentHealthMap.get(BRAND.updateComponent);
-  if (record.kind === "updater")
-    record.updateAttempt = update === undefined ? null : (readUpdateComponent(update) ?? null);
+  if (record.kind !== "updater") return;
+  const [update, restarts] = [
+    health.componentHealthMap.get(BRAND.updateComponent),
+    readRestarts(health, now.getTime()),
+  ];
+  record.updateAttempt = update === undefined ? null : (readUpdateComponent(update) ?? null);
+  record.collectorRestarts = restarts?.count ? restarts : null;
 }
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {
