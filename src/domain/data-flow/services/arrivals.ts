@@ -3,7 +3,7 @@
  * thousands of counts a second, so this skips all other fields without decoding them. The updater has no
  * optimizing compiler, so iterators and destructured arrays would cost more than the parsing.
  */
-import { SIGNALS } from "../summary.ts";
+import { SIGNALS, type Signal } from "../summary.ts";
 import { FLOW_LIMITS, isComponentId } from "../wire.ts";
 import { SERVICE_LIMITS } from "./counts.ts";
 import type { Arrival } from "./tally.ts";
@@ -17,37 +17,89 @@ export type SentArrival = Arrival & { sentAtMs: number };
 
 /** `attributes`: as given to `withCounting`. Each service of a group is listed once. A malformed body has no counts. */
 export function arrivalsIn(body: Uint8Array, attributes: readonly string[]): SentArrival[] {
-  const reader = new Reader(body);
-  const groups = new Map<string, Group>();
-  const add = ({ name, sentAtMs }: Identity, metric: Span): void => {
-    const title = reader.text(reader.first(metric, 1));
-    const signal = SIGNALS.find((it) => it === title);
-    if (signal === undefined) return;
-    const description = reader.text(reader.first(metric, 2), 8 * VALUE_BYTES);
-    const key = `${signal} ${description}`;
-    const group: Group = groups.get(key) ?? { exporters: exportersIn(description), byName: new Map() };
-    groups.set(key, group);
-    const count = reader.fixed64(reader.first(reader.first(metric, 7), 1), 6);
-    if (count <= 0 || count >= 2 ** 32) return;
-    const sum = count + (group.byName.get(name)?.count ?? 0);
-    group.byName.set(name, { signal, exporters: group.exporters, name, count: sum, sentAtMs });
-  };
+  const request = new Request(new Reader(body), attributes);
   try {
-    const all = { from: 0, to: body.length };
-    for (let resource = reader.first(all, 1); resource; resource = reader.next(all, 1, resource)) {
-      const identity = identityOf(reader, reader.first(resource, 1), attributes);
-      const scope = reader.first(resource, 2);
-      for (let metric = reader.first(scope, 2); metric; metric = reader.next(scope, 2, metric)) add(identity, metric);
-    }
+    return request.read({ from: 0, to: body.length });
   } catch (error) {
     if (error instanceof RangeError) return [];
     throw error;
   }
-  return [...groups.values()].flatMap(({ byName }) => [...byName.values()]);
 }
 
-type Identity = Pick<SentArrival, "name" | "sentAtMs">;
-type Group = { exporters: string[]; byName: Map<string, SentArrival> };
+/** The attribute with the lowest `rank` names the data. */
+type Attribute = { rank: number; name: string; sentAtMs: number };
+type Group = { signal: Signal | undefined; exporters: string[]; byName: Map<string, SentArrival> };
+const OTHER: Attribute = { rank: Number.POSITIVE_INFINITY, name: "", sentAtMs: 0 };
+
+/** Attributes and groups repeat, so each is decoded once, and then recognized by its bytes. */
+class Request {
+  private readonly reader: Reader;
+  private readonly identifying: readonly string[];
+  private readonly attributes = new Map<string, Attribute>();
+  private readonly groups = new Map<string, Group>();
+
+  constructor(reader: Reader, identifying: readonly string[]) {
+    this.reader = reader;
+    this.identifying = identifying;
+  }
+
+  read(all: Span): SentArrival[] {
+    const { reader } = this;
+    for (let entry = reader.find(all, 1); entry; entry = reader.find(all, 1, DELIMITED, entry.to)) {
+      const resource = reader.find(entry, 1);
+      let best = OTHER;
+      let sentAtMs = 0;
+      for (let pair = reader.find(resource, 1); pair; pair = reader.find(resource, 1, DELIMITED, pair.to)) {
+        const attribute = this.attributes.get(reader.raw.slice(pair.from, pair.to)) ?? this.decodeAttribute(pair);
+        if (attribute.rank < best.rank) best = attribute;
+        sentAtMs ||= attribute.sentAtMs;
+      }
+      const scope = reader.find(entry, 2);
+      for (let metric = reader.find(scope, 2); metric; metric = reader.find(scope, 2, DELIMITED, metric.to))
+        this.add(metric, best.name, sentAtMs);
+    }
+    return [...new Set(this.groups.values())].flatMap(({ byName }) => [...byName.values()]);
+  }
+
+  private add(metric: Span, name: string, sentAtMs: number): void {
+    const { reader } = this;
+    const sum = reader.find(metric, 7);
+    const count = reader.count(reader.find(sum, 1), 6);
+    if (sum === undefined || count === 0) return;
+    const bytes = reader.raw.slice(metric.from, sum.from) + reader.raw.slice(sum.to, metric.to);
+    const { signal, exporters, byName } = this.groups.get(bytes) ?? this.decodeGroup(metric, bytes);
+    const known = byName.get(name);
+    if (known !== undefined) known.count += count;
+    else if (signal !== undefined) byName.set(name, { signal, exporters, name, count, sentAtMs });
+  }
+
+  private decodeGroup(metric: Span, bytes: string): Group {
+    const { reader } = this;
+    const title = reader.text(reader.find(metric, 1));
+    const description = reader.text(reader.find(metric, 2), 8 * VALUE_BYTES);
+    // The bytes of one group can differ, in the length of its points. No bytes begin like this key.
+    const key = `\u0100${title} ${description}`;
+    const signal = SIGNALS.find((it) => it === title);
+    const group = this.groups.get(key) ?? { signal, exporters: exportersIn(description), byName: new Map() };
+    this.groups.set(key, group).set(bytes, group);
+    return group;
+  }
+
+  private decodeAttribute(pair: Span): Attribute {
+    const { reader } = this;
+    const key = reader.text(reader.find(pair, 1));
+    const value = reader.find(pair, 2);
+    const rank = this.identifying.indexOf(key);
+    let attribute = OTHER;
+    if (key === SENT_AT) attribute = { ...OTHER, sentAtMs: reader.integer(value, 3) ?? 0 };
+    else if (rank >= 0 || key === "service.name") {
+      const text = reader.text(reader.find(value, 1)) || String(reader.integer(value, 3) ?? "");
+      if (text !== "") attribute = { rank, name: rank < 0 ? text : `${key}=${text}`, sentAtMs: 0 };
+    }
+    this.attributes.set(reader.raw.slice(pair.from, pair.to), attribute);
+    return attribute;
+  }
+}
 
 const exportersIn = (description: string): string[] =>
   description
@@ -55,43 +107,21 @@ const exportersIn = (description: string): string[] =>
     .map((id) => id.slice(0, FLOW_LIMITS.idChars))
     .filter(isComponentId);
 
-function identityOf(reader: Reader, resource: Span | undefined, attributes: readonly string[]): Identity {
-  const identity = { name: "", sentAtMs: 0 };
-  let rank = Number.POSITIVE_INFINITY;
-  for (let pair = reader.first(resource, 1); pair; pair = reader.next(resource, 1, pair)) {
-    const key = reader.text(reader.first(pair, 1));
-    const value = reader.first(pair, 2);
-    if (key === SENT_AT) identity.sentAtMs = reader.integer(value, 3) ?? 0;
-    const at = attributes.indexOf(key);
-    if ((at < 0 && key !== "service.name") || at >= rank) continue;
-    const text = reader.text(reader.first(value, 1)) || String(reader.integer(value, 3) ?? "");
-    if (text === "") continue;
-    identity.name = at < 0 ? text : `${key}=${text}`;
-    rank = at;
-  }
-  return identity;
-}
-
 type Span = { from: number; to: number };
 const [VARINT, FIXED64, DELIMITED, FIXED32] = [0, 1, 2, 5];
 
 /** Finds the fields of a message by their number. It throws a RangeError if what it passes is malformed. */
 class Reader {
+  /** One character for each byte. */
+  readonly raw: string;
   private readonly bytes: Buffer;
   private readonly view: DataView;
   private at = 0;
 
   constructor(bytes: Uint8Array) {
     this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.raw = this.bytes.toString("latin1");
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  }
-
-  first(message: Span | undefined, field: number, type = DELIMITED): Span | undefined {
-    return message && this.find(message.from, message.to, field * 8 + type);
-  }
-
-  next(message: Span | undefined, field: number, previous: Span): Span | undefined {
-    return message && this.find(previous.to, message.to, field * 8 + DELIMITED);
   }
 
   text(span: Span | undefined, maxBytes = VALUE_BYTES): string {
@@ -99,24 +129,34 @@ class Reader {
   }
 
   integer(message: Span | undefined, field: number): number | undefined {
-    const span = this.first(message, field, VARINT);
+    const span = this.find(message, field, VARINT);
     if (span === undefined) return undefined;
     this.at = span.from;
     return this.varint();
   }
 
-  fixed64(message: Span | undefined, field: number): number {
-    const span = this.first(message, field, FIXED64);
-    return span === undefined ? 0 : Number(this.view.getBigInt64(span.from, true));
+  /** A 64-bit number, or 0 if it is no valid count. */
+  count(message: Span | undefined, field: number): number {
+    const span = this.find(message, field, FIXED64);
+    return span === undefined || this.view.getUint32(span.from + 4) !== 0 ? 0 : this.view.getUint32(span.from, true);
   }
 
-  private find(start: number, end: number, wanted: number): Span | undefined {
+  /** The first such field from `start` on. */
+  find(message: Span | undefined, field: number, type = DELIMITED, start = message?.from ?? 0): Span | undefined {
+    const { bytes } = this;
+    const end = message?.to ?? 0;
     for (let to = start; to < end;) {
-      let tag = this.bytes[to] ?? 0;
-      let from = to + 2;
-      const length = this.bytes[to + 1] ?? 0;
-      // Nearly all fields are short and delimited.
-      if ((tag & 0x87) === DELIMITED && length < 128) to = from + length;
+      let tag = bytes[to] ?? 0;
+      let from = to + 1;
+      const byte = bytes[from] ?? 0;
+      // Nearly all fields have a tag of one byte, and a short length or value.
+      const short = tag & 0x87;
+      if (short === DELIMITED && byte < 128) to = ++from + byte;
+      else if (short === VARINT && byte < 128) to = from + 1;
+      else if (short === DELIMITED && (bytes[to + 2] ?? 0) < 128) {
+        from += 2;
+        to = from + byte - 128 + 128 * (bytes[to + 2] ?? 0);
+      } else if (short === FIXED64) to = from + 8;
       else {
         this.at = to;
         tag = this.varint();
@@ -124,7 +164,7 @@ class Reader {
         to = this.at;
       }
       if (to > end) throw new RangeError("truncated field");
-      if (tag === wanted) return { from, to };
+      if (tag === field * 8 + type) return { from, to };
     }
     return undefined;
   }

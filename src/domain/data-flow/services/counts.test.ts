@@ -23,6 +23,13 @@ describe("a collector's request", () => {
     expect(arrivalsIn(body, ["a", "b"])).toEqual(expected.map((it) => ({ ...it, sentAtMs: 5 })));
   });
 
+  test.each([1, 127, 128, 300, 20_000])("skips an attribute of %i bytes, and adds up a service's counts", (length) => {
+    const counts = [1, 2 ** 32 - 1, 2 ** 32].map((it) =>
+      countOf({ x: "x".repeat(length), "service.name": "é" }, it, 5),
+    );
+    expect(arrivalsIn(Buffer.concat(counts), [])).toEqual([{ ...of("é", 2 ** 32), sentAtMs: 5 }]);
+  });
+
   test("has no invalid count, however it is damaged", () => {
     expect(arrivalsIn(body.subarray(0, -1), [])).toEqual([]);
     fc.assert(
