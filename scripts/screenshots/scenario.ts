@@ -60,8 +60,16 @@ export async function runStoppedRollout(stage: Stage, api: TourApi, whileStopped
   });
   await until(STOPPED_ROLLOUT, "paused");
   await whileStopped();
-  const acceptLoss = (await api.rollout(FLEET, STOPPED_ROLLOUT)).services?.lost ?? [];
-  await api.control(FLEET, STOPPED_ROLLOUT, "resume", { reason: "these metrics are noise", acceptLoss });
+  const resume = async (): Promise<string[]> => {
+    const acceptLoss = (await api.rollout(FLEET, STOPPED_ROLLOUT)).services?.lost ?? [];
+    await api.control(FLEET, STOPPED_ROLLOUT, "resume", { reason: "these metrics are noise", acceptLoss });
+    return acceptLoss;
+  };
+  // If the canary was reverted before its services were due, their loss holds the rollout again.
+  if ((await resume()).length === 0) {
+    await until(STOPPED_ROLLOUT, "paused");
+    await resume();
+  }
   await until(STOPPED_ROLLOUT, "waiting_approval");
   await api.control(FLEET, STOPPED_ROLLOUT, "rollback", { reason: "billing needs them" });
   await until(STOPPED_ROLLOUT, "rolled_back");
