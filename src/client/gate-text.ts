@@ -6,7 +6,7 @@ type Gate = NonNullable<Schemas["PlanPreview"]["fleets"][number]["gate"]>;
 function verdictText({ verdict, isBeforeRestart }: Gate): string {
   if (verdict === "hold")
     return isBeforeRestart === true
-      ? "The gate will hold the rollout before any restart"
+      ? "The rollout will be held before any restart"
       : "The gate will stop the rollout in its first wave";
   if (verdict === "fail") return "The change will fail on hosts that lack a variable or file";
   if (verdict === "revert") return "The gate will revert the first wave";

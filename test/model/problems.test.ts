@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
+import { restartsAfter } from "../../src/domain/agents/collector-restarts.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { loadAgents, writeAgents, type AgentRecord } from "../../src/store/agent/agents.ts";
@@ -190,37 +191,117 @@ test("a canary that is switched off is one problem, without a rollback", async (
   ]);
 });
 
-test("a crash loop is a problem, although each report looks well, and earlier crashes are none", async () => {
+async function writeAgent(uid: string, fields: (record: AgentRecord) => Partial<AgentRecord>): Promise<void> {
+  const before = must((await loadAgents(database.pool, [uid], "")).get(uid));
+  const record = { ...before, lastSeenAt: now(), ...fields(before) };
+  await writeAgents(database.pool, [{ record, effectiveConfig: null }], "", now());
+}
+
+test("a crash loop is a problem with a start and a count, although each report looks well, and earlier crashes are none", async () => {
   await start();
-  const kinds = [];
-  for (const [restarts, uptimeMs] of [
-    [4, 60_000],
-    [6, 60_000],
-    [6, 900_000],
+  const [seen, starts] = [[], []] as [unknown[], string[]];
+  // The host's clock is ten minutes slow.
+  for (const [count, minutes] of [
+    [4, 2],
+    [5, 2],
+    [6, 6],
   ] as const) {
-    await run(({ name }) => (name === "h1" ? { ...WELL, restarts, uptimeMs } : WELL), 6);
-    kinds.push((await problems()).map(({ kind }) => kind));
+    const nowMs = world.clock.ms();
+    starts.push(new Date(nowMs).toISOString());
+    await writeAgent(must(world.hosts[0]).updaterUid, (it) => ({
+      collectorRestarts: restartsAfter(it.collectorRestarts, { count, lastAtMs: nowMs - 600_000 }, nowMs),
+    }));
+    seen.push(await problems());
+    await run(() => WELL, minutes);
   }
-  expect(kinds).toEqual([[], ["host_crashing"], []]);
+  expect([...seen, await problems()]).toMatchObject([
+    [],
+    [],
+    [{ kind: "host_crashing", since: starts[0], evidence: [mentioning("6")] }],
+    [],
+  ]);
 });
 
-test("an unhealthy collector has a start time, and a fast crash loop its count", async () => {
+test("an unhealthy collector keeps its start time", async () => {
   await start();
-  const [{ uid, updaterUid }, since] = [must(world.hosts[0]), now()];
-  const write = async (id: string, fields: Partial<AgentRecord>) => {
-    const record = { ...must((await loadAgents(database.pool, [id], "")).get(id)), lastSeenAt: now(), ...fields };
-    await writeAgents(database.pool, [{ record, effectiveConfig: null }], "", now());
-  };
-  await write(uid, { healthy: false, lastSeenAt: since });
+  const [{ uid }, since] = [must(world.hosts[0]), now()];
+  await writeAgent(uid, () => ({ healthy: false, lastSeenAt: since }));
   await run(() => WELL, 2);
-  await write(uid, { healthy: false });
+  await writeAgent(uid, () => ({ healthy: false }));
   expect(await problems()).toMatchObject([{ kind: "host_unhealthy", since: since.toISOString() }]);
-  await write(updaterUid, { collectorRestarts: { count: 7, lastAtMs: world.clock.ms() } });
-  expect(await problems()).toMatchObject([
-    { kind: "host_crashing", since: since.toISOString(), evidence: [mentioning("7")] },
-  ]);
-  await write(uid, { healthy: true });
+  await writeAgent(uid, () => ({ healthy: true }));
   expect(await problems()).toEqual([]);
+});
+
+test.each([
+  ["json_parser", [{ kind: "data_dropped", headline: mentioning("file_log/app"), evidence: ["no JSON"] }]],
+  ["filter", [{ kind: "component_complains" }]],
+])("new lines that give no records behind a %s", async (type, expected) => {
+  world = await World.create(database, { hosts: 1, hasFlow: true });
+  const service = {
+    pipelines: { logs: { receivers: ["otlp", "file_log/app"], processors: ["batch"], exporters: ["debug"] } },
+  };
+  const receivers = { ...listening(4317).receivers, "file_log/app": { include: ["/a.log"], operators: [{ type }] } };
+  await world.commit({ sections: { receivers, service } });
+  const row = { kind: "receiver", id: "file_log/app", type: "log", key: "a", count: 9, error: "no JSON" } as const;
+  await run(() => ({
+    ...WELL,
+    offered: { files: { lines: 300, unsure: 0, forMs: 600_000, moved: [] } },
+    complaints: { isFromStart: true, rows: [row] },
+  }));
+  expect(await problems()).toMatchObject(expected);
+  await run(() => WELL, 2);
+  expect(await problems()).toEqual([]);
+});
+
+test("an exporter keeps its cause through a report without the error", async () => {
+  await start();
+  await run(() => REJECTED, 2);
+  await run(() => sending(0), 2);
+  expect(await problems()).toMatchObject([{ headline: mentioning("401") }]);
+});
+
+test("an outage that began before a change, and the hold for the missing evidence, are one problem", async () => {
+  world = await World.create(database, { hosts: 1, hasFlow: true });
+  await world.commit({ batch: 100 });
+  await run(() => WELL, 6);
+  await run(() => REJECTED, 6);
+  await change();
+  await run(() => REJECTED, 14);
+  expect(world.newest?.holds.data_flow?.flow).toBe("no_evidence");
+  expect(await problems()).toMatchObject([{ kind: "export_failing", rollout: { n: world.newest?.n } }]);
+  await expectInHistory();
+});
+
+const queueing = (id: string, sent: number): Partial<FlowSummary> => ({
+  ...WELL,
+  exporters: [{ id, signal, sent, failed: 0, queueSize: sent === 0 ? 500 : 0, queueCapacity: 1_000 }],
+});
+
+test.each([
+  ["otlp_http", "rollback"],
+  ["otlp_grpc", null],
+])("a rollback is advised only if it keeps the queue on disk of %s", async (changed, control) => {
+  const sectionsOf = (id: string, endpoint: string) => ({
+    ...listening(4317),
+    extensions: { file_storage: { directory: "/var/lib/queue" } },
+    exporters: { debug: {}, [id]: { endpoint, sending_queue: { storage: "file_storage" } } },
+    service: {
+      extensions: ["file_storage"],
+      pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: [id] } },
+    },
+  });
+  const reportOf = (host: Host) => (isChanged(host) ? queueing(changed, 0) : queueing("otlp_http", 3_000));
+  world = await World.create(database, { hosts: 3, hasFlow: true });
+  await world.commit({ sections: sectionsOf("otlp_http", "https://a.example") });
+  await run(reportOf, 6);
+  await world.commit({ batch: CHANGED, sections: sectionsOf(changed, "https://b.example"), policy: APPROVED });
+  if (world.newest?.state === "paused") await world.control("resume");
+  await run(reportOf, 6);
+  expect(await problems()).toMatchObject([
+    { headline: mentioning(changed), action: { control }, hosts: { length: 1 } },
+  ]);
+  expect((await shown()).advice.primary).toBe(control);
 });
 
 test("the advised abort leaves one entry", async () => {

@@ -14,6 +14,7 @@ import { readBrief } from "../../store/problems/briefs.ts";
 import { readDecisions, readLastDecisionId, readRecordedId, writeRecordedId } from "../../store/rollout/decisions.ts";
 import { readGateWatchers } from "../../store/rollout/gate-watchers.ts";
 import { readPlanFacts, readRollbackVersions } from "../../store/rollout/plan-facts.ts";
+import { readUnheldProblem } from "../../store/rollout/recorded-problems.ts";
 import { readView, type RolloutView } from "../../store/rollout/rollout-state.ts";
 import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 
@@ -48,7 +49,7 @@ export async function loadRollout(deps: Deps, ref: RolloutRef): Promise<Loaded> 
   if (recordedId === undefined) return view;
   const isRollingBack = view.ending === "rollback" && !isFinalState(view.state);
   const isStopped = view.state === "paused" || view.state === "waiting_approval" || isFinalState(view.state);
-  const problem = isStopped ? await readBrief(pool, ref, now()) : undefined;
+  const problem = isStopped ? await readBrief(pool, ref, now()) : await readUnheldProblem(pool, ref);
   return {
     ...view,
     ...(problem && { problem }),

@@ -1,20 +1,18 @@
 /** What is wrong in one report. It is stored with its host, so that listing the problems decodes no report. */
 import { complaintKey, MERGED_POINTS, type Complaint } from "./complaints.ts";
 import { isLimiter } from "./components.ts";
-import { COLLECTOR, lostShare, siteKey, type Site } from "./finding.ts";
+import { lostShare, siteKey, type Site } from "./finding.ts";
 import { MIN_ITEMS } from "./gate/baseline.ts";
+import { fileRecords } from "./ledger.ts";
 import { isNotableLoss } from "./rules/groups.ts";
 import { hasData, isSending, type Reported } from "./rules/reports.ts";
 import type { FlowReport } from "./summary.ts";
 
-/** A later report replaces all fields that it has, except `sinceMs` and `firstRestarts`. A complaint has its `error` only while it is new. */
+/** A later report replaces all fields that it has, except `sinceMs`. Not every report repeats an `error`. */
 export type Trouble = {
   site: Site;
-  /** `waiting`: an exporter has sent nothing, but its data may only be in flight. */
-  is: "lost" | "queued" | "waiting" | "complaint" | "restarted";
-  /** Unexpected restarts in the last hour: now, and when the trouble began. */
-  restarts?: number;
-  firstRestarts?: number;
+  /** `waiting`: an exporter has sent nothing, but its data may only be in flight. `unread`: new lines gave no records. */
+  is: "lost" | "queued" | "waiting" | "complaint" | "unread";
   share: number;
   error?: string | null;
   /** The memory limiter that makes a receiver refuse. */
@@ -26,8 +24,8 @@ export type Trouble = {
 };
 
 export const MAX_TROUBLES = 24;
-/** A collector that has run for this long is in no crash loop. */
-const STABLE_MS = 5 * 60_000;
+/** A receiver that has accepted nothing since its start is in no report. */
+const FILES: Site = { kind: "receiver", signal: "logs", id: null };
 
 function stateOf(it: Reported, found: readonly Reported[]): Trouble["is"] | undefined {
   if (it.site.kind === "processor") {
@@ -52,7 +50,7 @@ export function troublesIn(
   for (const it of found) {
     const is = stateOf(it, found);
     if (is === undefined) continue;
-    const { error = null, queueFill = null } = it.details ?? {};
+    const { error, queueFill = null } = it.details ?? {};
     const limiter = it.site.kind === "receiver" && refusingLimiter(found);
     all.push([
       siteKey(it.site),
@@ -60,7 +58,7 @@ export function troublesIn(
         site: it.site,
         is,
         share: it.measured === 0 ? 1 : lostShare(it),
-        error,
+        ...(error && { error }),
         queueFill,
         ...(limiter && { limiter }),
         sinceMs: atMs,
@@ -68,13 +66,8 @@ export function troublesIn(
       },
     ]);
   }
-  if ("run" in report && report.restarts > 0 && report.uptimeMs < STABLE_MS) {
-    const { restarts } = report;
-    all.push([
-      "restarted",
-      { site: COLLECTOR, is: "restarted", share: 0, restarts, firstRestarts: restarts, sinceMs: atMs, atMs },
-    ]);
-  }
+  if ("run" in report && (report.offered?.files?.lines ?? 0) >= MIN_ITEMS && fileRecords(report) === 0)
+    all.push(["unread", { site: FILES, is: "unread", share: 1, sinceMs: atMs - report.windowMs, atMs }]);
   for (const it of "unavailable" in report ? [] : (report.complaints?.rows ?? [])) {
     const { kind, id, type, key, error } = it;
     const site = { kind, id: kind === "collector" ? null : id, signal: null };

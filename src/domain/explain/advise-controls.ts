@@ -53,6 +53,8 @@ export type Signs = {
   isUnreachable?: boolean;
   /** A host was reverted for its data flow. `resume` would accept that loss. */
   hasLoss?: boolean;
+  /** A rollback would abandon this exporter's queue on disk. */
+  strands?: string | undefined;
   /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are offline or hang. */
   flow?: Verdict | "failing" | "offline" | undefined;
 };
@@ -62,6 +64,11 @@ export type Advice = { controls: ControlName[]; primary: ControlName | null };
 const SPREADING: readonly ControlName[] = ["approve", "resume", "retry", "promote"];
 
 export function advise(view: ControlView, signs: Signs): Advice {
+  const advice = adviseByFlow(view, signs);
+  return advice.primary === "rollback" && signs.strands !== undefined ? { ...advice, primary: null } : advice;
+}
+
+function adviseByFlow(view: ControlView, signs: Signs): Advice {
   if (signs.flow === "harmful") {
     const controls = (["rollback", "abort"] as const).filter(mayOf(view));
     return { controls, primary: controls[0] ?? null };

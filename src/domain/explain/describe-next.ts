@@ -4,7 +4,7 @@
  */
 import { escapeMarkdown as text } from "../escape-markdown.ts";
 import { formatTime } from "../format-time.ts";
-import { actionText, causeText, type Brief } from "../problems/brief.ts";
+import { causeText, type Brief } from "../problems/brief.ts";
 import { HOLDS, type Attribution, type Holds } from "../rollout/holds.ts";
 import type { ApprovalEntry } from "../rollout/check-control.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "../rollout/phases.ts";
@@ -59,7 +59,7 @@ export function describeNext(it: Described): string {
   return [
     `### Fleet ${text(fleet)}, ${what} → ${targetText(it.version)}`,
     `**${state}**${substateSuffix(it)}: ${text(problem ? causeText(problem) : reason) || "…"}`,
-    ...(problem ? [`**Next step:** ${text(actionText(problem).replaceAll("`", ""))}`] : waiting),
+    ...(problem ? [nextStep(problem)] : waiting),
     ...held(it),
     ...asked(it),
     ...approved(it),
@@ -71,6 +71,10 @@ export function describeNext(it: Described): string {
     `For the current state and the available controls, run \`myrctl rollouts show ${fleet}/${n}\`.`,
   ].join("\n\n");
 }
+
+/** Outside a code span, the Temporal UI turns the two hyphens of a flag into a dash. */
+const nextStep = ({ action }: Brief): string =>
+  `**Next step:** ${text(action.text)}${action.command === null ? "" : `: \`${action.command.replaceAll(/[`\n]/g, "")}\``}`;
 
 export const targetText = (version: string | null): string => (version === null ? "configuration" : `v${version}`);
 

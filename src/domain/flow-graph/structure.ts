@@ -6,6 +6,7 @@ import {
   bufferMs,
   connectionOf,
   isLimiter,
+  lineReadingOf,
   queueFlushMs,
   readsLines,
   sampledShare,
@@ -37,6 +38,8 @@ export type Part = Component & {
   kept: number | undefined;
   /** False if a difference between the processor's counters is no drop. */
   isCountable: boolean;
+  /** Set for a file receiver: no setting joins or filters its lines. */
+  keepsLines?: boolean;
   blind: string | null;
   /** How long an exporter keeps data queued for its batch. */
   flushMs: number;
@@ -79,6 +82,7 @@ export function structureOf(yaml: string, masked: string): Structure {
       kept: sampledShare(id, settings),
       isCountable: !isLimiter(id) && !warmsUp(id) && bufferMs(id, settings) === 0,
       flushMs: queueFlushMs(settings),
+      ...(kind === "receiver" && readsLines(id) && { keepsLines: lineReadingOf(settings).isOneToOne }),
       blind: kind === "exporter" ? whyBlind(id, settings) : null,
     };
   });

@@ -72,8 +72,11 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
   const isDrop = checks.every(isOfProcessor);
   const isAtSite = (it: Symptom): boolean =>
     !(isDrop && it.kind === "export_failing") && findings.some((one) => isAtSiteOf(one, it));
-  const isOutage = rollout.control.holds.data_flow?.flow === "outage" && problem.action.control === null;
-  const outage = entries.find((it) => isOutage && it.symptoms.some((one) => hosts.has(one.host.uid) && isAtSite(one)));
+  const isOutage = (it: Symptom): boolean =>
+    rollout.control.holds.data_flow?.flow === "outage"
+      ? hosts.has(it.host.uid) && isAtSite(it)
+      : it.kind === "export_failing" && rollout.failedBefore?.includes(it.host.uid) === true;
+  const outage = entries.find((it) => problem.action.control === null && it.symptoms.some(isOutage));
   if (outage !== undefined) {
     const evidence = [...outage.problem.evidence, `rollout ${problem.subject} is held until data flows again`];
     return entries.map((it) =>

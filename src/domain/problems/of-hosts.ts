@@ -1,5 +1,10 @@
 /** Describes the symptoms of one cause as one problem. */
-import { causeOfError, causeOfLimiter, type ErrorCause } from "../data-flow/describe/error-causes.ts";
+import {
+  causeOfError,
+  causeOfLimiter,
+  causeOfUnreadLines,
+  type ErrorCause,
+} from "../data-flow/describe/error-causes.ts";
 import { shareText } from "../data-flow/describe/findings.ts";
 import { headlineOf } from "../data-flow/describe/headline.ts";
 import { NO_AMOUNTS } from "../data-flow/finding.ts";
@@ -30,9 +35,9 @@ const ROWS: Record<SymptomKind, Row> = {
     UNHEALTHY,
   ],
   host_crashing: [
-    "error",
-    "has|have a collector that has crashed repeatedly",
-    "read the collector's log, and check its memory limit",
+    "critical",
+    "has|have a collector that keeps crashing",
+    "read the collector's log for the cause, such as a port in use or a memory limit",
   ],
   host_unhealthy: [
     "error",
@@ -88,13 +93,15 @@ function destinationOf(symptoms: readonly Symptom[]): string[] {
   return host && exporter ? [`${printableName(host.hostName)} sends to ${shortList(exporter.addresses)}`] : [];
 }
 
-const causeOf = ({ site, error, limiter }: Trouble): ErrorCause | undefined =>
-  limiter === undefined ? causeOfError(site, error ?? "") : causeOfLimiter(limiter);
+function causeOf({ is, site, error, limiter }: Trouble): ErrorCause | undefined {
+  if (is === "unread") return causeOfUnreadLines(site.id);
+  return limiter === undefined ? causeOfError(site, error ?? "") : causeOfLimiter(limiter);
+}
 
 function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Problem[] {
   const first = group.find((it) => it.trouble?.error) ?? group[0];
   if (first === undefined) return [];
-  const [{ kind, host, note, trouble }, [severity, predicate, remedy, filter]] = [first, ROWS[first.kind]];
+  const [{ kind, host, trouble }, [severity, predicate, remedy, filter]] = [first, ROWS[first.kind]];
   const hosts = [...new Set([host, ...group.map((it) => it.host)])];
   const fleets = [...new Set(hosts.map((it) => it.fleet))];
   const [names, isOne] = [fleets.filter((it) => it !== null).toSorted(), hosts.length === 1];
@@ -123,7 +130,7 @@ function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Pr
       extent: extentText(hosts.length, names.length === 0 ? 0 : sumOf(fleets, (it) => sizes.get(it) ?? 0)),
       hosts,
       sinceMs: sinceMs === Infinity ? null : sinceMs,
-      evidence: note ? [isOne ? note : `${printableName(host.hostName)}: ${note}`] : [],
+      evidence: notesOf(kind === "host_crashing" ? group : [first], isOne),
       action: advice(
         cause?.remedy ?? todo ?? remedy,
         isInLog
@@ -148,6 +155,12 @@ function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Pr
   ];
 }
 
+/** Collectors may crash for different reasons, so the first few each get a line. */
+const notesOf = (all: readonly Symptom[], isOne: boolean): string[] =>
+  all
+    .slice(0, 3)
+    .flatMap(({ host, note }) => (note ? (isOne ? note : `${printableName(host.hostName)}: ${note}`) : []));
+
 export const extentText = (count: number, total: number): string =>
   total < count ? plural(count, "host") : `${count} of ${plural(total, "host")}`;
 
@@ -157,6 +170,7 @@ function describeTroubles(first: Trouble, all: readonly Trouble[]): Pick<Problem
   const [{ site, complaint }, errors] = [first, first.error ? [first.error] : []];
   const known = causeOf(first)?.headline;
   if (complaint !== undefined) return { headline: known ?? complaintHeadline(first), evidence: errors, share: 0 };
+  if (first.is === "unread") return { headline: known ?? "", evidence: errors, share: 1 };
   const lost = all.filter(({ is }) => is === "lost");
   const own = lost.length > 0 ? lost : all;
   const signals = listText(SIGNALS.filter((signal) => own.some((it) => it.site.signal === signal)));

@@ -39,6 +39,8 @@ function todoOf({ isDecided, notRolledBack, control: view, groups }: StoppedRoll
 
 export function actionOf(it: StoppedRollout, signs: Signs): Action {
   const [{ holds, updated }, { primary }, todo] = [it.control, advise(it.control, signs), todoOf(it)];
+  if (signs.strands !== undefined && advise(it.control, { ...signs, strands: undefined }).primary === "rollback")
+    return advice(`commit a fix that keeps exporter ${signs.strands}; a rollback would abandon its queue on disk`);
   if (signs.flow === "tolerated" || (signs.flow === "harmful" && primary === null))
     return advice(`unless this is intended, ${FIX}`);
   if (primary === null && advise(it.control, { ...signs, flow: undefined }).primary !== null)

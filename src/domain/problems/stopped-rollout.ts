@@ -13,7 +13,9 @@ export type TroubledHost = Host & {
   offlineMs: number | null;
   state: FlowState | null;
   /** Set for the first few hosts. `next`: the hosts of other fleets that the check watches. */
-  check: (Pick<FlowCheck, "says" | "headline" | "error" | "findings" | "returnsMs"> & { next: string[] }) | null;
+  check:
+    | (Pick<FlowCheck, "says" | "headline" | "error" | "findings" | "returnsMs" | "strands"> & { next: string[] })
+    | null;
 };
 
 export type StoppedRollout = RolloutRef &
@@ -30,6 +32,8 @@ export type StoppedRollout = RolloutRef &
     awaitedLeader: string | undefined;
     control: ControlView;
     groups: readonly CauseGroup[];
+    /** The updated hosts that give no evidence, because an exporter was failing before the change. */
+    failedBefore?: readonly string[];
     /** Worst first. */
     hosts: readonly TroubledHost[];
   };
@@ -84,6 +88,7 @@ export function signsOf({
     flow,
     isBackendDown: hosts.some(({ state }) => state === "backend"),
     hasUnconfirmed: hosts.some(speaksAgainst),
+    strands: hosts.find((it) => !it.isReverted && it.check?.strands !== undefined)?.check?.strands,
     needsFix: needsFix(groups),
     isUnharmed: failed.length > 0 && failed.every(({ cause }) => HARMLESS.includes(cause)),
     // If a change takes several hosts down, a rollback can still save the others.

@@ -1,5 +1,5 @@
 /** What is wrong on each host, without what only follows from something else on that host. */
-import type { CollectorRestarts } from "../agents/collector-restarts.ts";
+import { isCrashLoop, type TrackedRestarts } from "../agents/collector-restarts.ts";
 import { causeOfError } from "../data-flow/describe/error-causes.ts";
 import type { Part } from "../flow-graph/structure.ts";
 import { FLOW_TIMING } from "../data-flow/summary.ts";
@@ -24,8 +24,7 @@ export type HostFacts = Host & {
   unhealthy: string | null;
   unhealthyMs: number | null;
   unresponsiveMs: number | null;
-  /** As its updater counts them. Read only while the collector is down, when no flow report has them. */
-  restarts: CollectorRestarts | null;
+  restarts: TrackedRestarts | null;
   silentMs: number | null;
   stall: { sinceMs: number; atMs: number } | null;
   reportMs: number | null;
@@ -62,37 +61,26 @@ export function symptomsOf(host: HostFacts, nowMs: number): Symptom[] {
 /** Short reports can fall between two scrapes or two retries. */
 const LINGERS_MS = { failure: 30_000, complaint: 75_000 };
 
+/** A receiver may poll its files rarely. */
+const UNREAD_MS = 110_000;
+
 function isCurrent(
   { is, atMs, sinceMs, site, share }: Trouble,
   { reportMs, stall }: HostFacts,
   nowMs: number,
 ): boolean {
   if (reportMs === null || nowMs - reportMs > FLOW_TIMING.staleAfterMs) return false;
-  if (is === "restarted") return true;
+  if (is === "unread") return atMs === reportMs && atMs - sinceMs >= UNREAD_MS;
   if (is === "complaint") return atMs - sinceMs >= 45_000 && reportMs - atMs < LINGERS_MS.complaint;
   const isStall = stall !== null && site.kind === "exporter" && share === 1 && atMs >= stall.atMs - LINGERS_MS.failure;
   return isStall || (is !== "waiting" && reportMs - atMs < LINGERS_MS.failure);
 }
 
-/** A collector that is briefly healthy after each start has been down since its last metrics. */
-function downMs({ unhealthyMs, unresponsiveMs }: HostFacts): number | null {
-  const known = [unhealthyMs, unresponsiveMs].filter((ms) => ms !== null);
-  return known.length === 0 ? null : Math.min(...known);
-}
-
-const CRASH_LOOP = { restarts: 3, latestMs: 180_000 };
-
-/** A slow loop shows in the flow reports. In a fast one, the collector ends before its metrics are read. */
-function crashLoopOf(
-  host: HostFacts,
-  troubles: readonly Trouble[],
-  nowMs: number,
-): { count: number; sinceMs: number | null } | undefined {
-  const slow = troubles.find(({ restarts = 0, firstRestarts = 0 }) => restarts - firstRestarts >= 2);
-  const { count = 0, lastAtMs = null } = host.restarts ?? {};
-  if (slow !== undefined) return { count: Math.max(count, slow.restarts ?? 0), sinceMs: slow.sinceMs };
-  const isFast = count >= CRASH_LOOP.restarts && lastAtMs !== null && nowMs - lastAtMs < CRASH_LOOP.latestMs;
-  return isFast && !host.isStarting ? { count, sinceMs: downMs(host) } : undefined;
+/** The supervisor names the exit code, which tells a failed start from a kill. */
+function ofCrashLoop(host: HostFacts, { count, loop }: TrackedRestarts): Symptom {
+  const exit = /exit code=-?\d+/.exec(host.unhealthy ?? "")?.[0] ?? "";
+  const note = `${count} unexpected restarts in the last hour${exit && `, the last with ${exit.replace("=", " ")}`}`;
+  return { host, kind: "host_crashing", cause: host.fleet ?? "", sinceMs: loop.sinceMs, note };
 }
 
 function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
@@ -108,7 +96,8 @@ function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
       sinceMs: trouble.sinceMs,
       cause: `${host.fleet} ${trouble.site.kind} ${trouble.limiter ?? trouble.site.id}`,
     }));
-  const at = (kind: string): Trouble[] => troubles.filter((it) => it.is !== "complaint" && it.site.kind === kind);
+  const at = (kind: string): Trouble[] =>
+    troubles.filter((it) => it.is !== "complaint" && it.is !== "unread" && it.site.kind === kind);
   const complaints = troubles.filter((it) => it.is === "complaint");
   // A failing exporter makes receivers refuse data, and every component before it complain.
   const unrelated = complaints.filter(
@@ -122,16 +111,16 @@ function ofCollector(host: HostFacts, nowMs: number): Symptom[] {
     ...as("data_refused", at("exporter").length === 0 ? at("receiver") : []),
   ];
   if (counted.length > 0) return [...counted, ...as("component_complains", unrelated)];
-  const crashes = crashLoopOf(host, troubles, nowMs);
-  if (crashes !== undefined)
-    return plain("host_crashing", crashes.sinceMs, `${crashes.count} unexpected restarts in the last hour`);
-  if (host.unhealthy !== null) return host.isStarting ? [] : plain("host_unhealthy", downMs(host), host.unhealthy);
+  if (host.restarts !== null && !host.isStarting && isCrashLoop(host.restarts, nowMs))
+    return [ofCrashLoop(host, host.restarts)];
+  if (host.unhealthy !== null) return host.isStarting ? [] : plain("host_unhealthy", host.unhealthyMs, host.unhealthy);
   if (host.unresponsiveMs !== null) return plain("host_unresponsive", host.unresponsiveMs);
   // An older server has stored the report.
   if (host.stall !== null && host.stall.atMs === host.reportMs) return plain("export_failing", host.stall.sinceMs);
   if (host.silentMs !== null) return plain("host_silent", host.silentMs, complaints[0]?.error ?? "");
   const named = complaints.filter(({ site }) => site.id !== null);
-  return as("component_complains", named.length > 0 ? named : complaints);
+  const unread = troubles.filter((it) => it.is === "unread");
+  return [...as("data_dropped", unread), ...as("component_complains", named.length > 0 ? named : complaints)];
 }
 
 function ofDesiredState(host: HostFacts): Symptom[] {
@@ -188,4 +177,23 @@ export function groupSymptoms(all: readonly Symptom[]): Map<string, Symptom[]> {
     it.kind === "export_failing" ? "failing" : "others",
   );
   return new Map([...groupFailures(failing), ...Map.groupBy(others, (it) => `${it.kind} ${it.cause}`)]);
+}
+
+/** Unread lines are a loss only if no file receiver filters or joins lines. Its complaint then says why. */
+export function withFileReceivers(all: readonly Symptom[], partsOf: (it: Symptom) => readonly Part[]): Symptom[] {
+  const explaining = new Set<Symptom>();
+  const complaints = Map.groupBy(
+    all.filter(({ kind }) => kind === "component_complains"),
+    ({ host }) => host,
+  );
+  const placed = all.flatMap((it): Symptom | [] => {
+    if (it.trouble?.is !== "unread") return it;
+    const readers = partsOf(it).filter(({ keepsLines }) => keepsLines !== undefined);
+    if (readers[0] === undefined || !readers.every(({ keepsLines }) => keepsLines)) return [];
+    const own = complaints.get(it.host)?.filter((one) => readers.some(({ id }) => id === one.trouble?.site.id)) ?? [];
+    for (const one of own) explaining.add(one);
+    const { error = null, site = { id: readers[0].id } } = own[0]?.trouble ?? {};
+    return { ...it, trouble: { ...it.trouble, site: { ...it.trouble.site, id: site.id }, error } };
+  });
+  return placed.filter((it) => !explaining.has(it));
 }

@@ -107,7 +107,7 @@ const adviseOnSilence = ({ hosts }: HostsDecision): Line[] =>
 function describeProblem({ problem, isNamed }: Of<"problem">): Line[] {
   const { headline, action, extent } = problem;
   const isLong = `paused: ${headline}; `.length > LABEL_CHARS;
-  const causes = isLong ? headline.split(", and ") : isNamed ? [] : [headline];
+  const causes = isLong ? headline.split(/, and (?![^(]*\))/) : isNamed ? [] : [headline];
   return [
     ...causes.map((it): Line => ({ summary: `cause: ${it}`, details: [causeText(problem)], isFailure: true })),
     {

@@ -2,7 +2,7 @@
  * The state that agents report. The replica with the connections writes it in batches, one statement per table. The
  * caller limits string lengths; this module only replaces NUL, which PostgreSQL cannot store.
  */
-import type { CollectorRestarts } from "../../domain/agents/collector-restarts.ts";
+import type { TrackedRestarts } from "../../domain/agents/collector-restarts.ts";
 import type { Validity } from "../../domain/agents/client-certificates.ts";
 import { agentChangePayloads, type AgentChange } from "../../domain/agents/agent-change.ts";
 import type { BuildIdentity } from "../../domain/agents/build-identity.ts";
@@ -79,7 +79,7 @@ export type AgentRecord = {
   watchedInputs?: string[] | null;
   collectorUid: string | null;
   /** Set while an updater reports unexpected restarts of its collector. */
-  collectorRestarts?: CollectorRestarts | null;
+  collectorRestarts?: TrackedRestarts | null;
   updateAttempt: unknown;
   packageStatus: unknown;
   /** The replica that last had the agent's connection, or null if that replica is dead. Set only by `loadAgents`. */

@@ -96,10 +96,10 @@ const RECEIVING = `received_at = coalesce(excluded.received_at, h.received_at),
 
 /** A trouble keeps its start while it recurs, also across an outage of the server. One that a new run of the collector lacks has ended. */
 const TROUBLES = `troubles = case when h.troubles is null then excluded.troubles else (select jsonb_object_agg(key, value)
-  from (select key, coalesce(o.value || (n.value - 'sinceMs' - 'firstRestarts'), n.value, o.value) as value
+  from (select key, coalesce(o.value || (n.value - 'sinceMs'), n.value, o.value) as value
           from jsonb_each(excluded.troubles) n full join (select * from jsonb_each(h.troubles)
             where (value->'atMs')::float8 > ${msOf("h.at")} - ${FLOW_TIMING.staleAfterMs}) o using (key)
-         where n.value is not null or key = 'restarted' or (o.value->'atMs')::float8 >= ${latestStart("h.host")}
+         where n.value is not null or (o.value->'atMs')::float8 >= ${latestStart("h.host")}
          order by n.value is null limit ${MAX_TROUBLES}) x) end`;
 
 function troublesOf({ report, atMs }: ReceivedFlow, found: readonly Reported[] = []): string | null {

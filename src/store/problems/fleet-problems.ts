@@ -62,7 +62,8 @@ async function readIncidents(db: Db, visible: FleetLimit): Promise<OpenIncident[
 export async function readRolloutProblems(db: Db, it: StoppedRollout, now: Date): Promise<Problem[]> {
   const rollouts = (await needsUser(db, it)) ? [it] : [];
   const incidents = await readIncidents(db, [it.fleet]);
-  const isWide = it.control.holds.data_flow?.flow === "outage" || incidents.some(({ rollout }) => rollout === it.n);
+  const isOutage = it.control.holds.data_flow?.flow === "outage" || (it.failedBefore?.length ?? 0) > 0;
+  const isWide = isOutage || incidents.some(({ rollout }) => rollout === it.n);
   const symptoms = await readSymptoms(db, [it.fleet], now, isWide ? undefined : it.hosts.map(({ uid }) => uid));
   const sizes = totalsOf(isWide ? await readFleetSizes(db, [it.fleet], now) : []);
   return problemsOfFleets({ symptoms, rollouts, incidents, sizes }).filter(({ rollout }) => rollout?.n === it.n);

@@ -1,8 +1,8 @@
 /** The symptoms of hosts, with what their configurations say about them. */
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
-import { findPart } from "../../domain/flow-graph/structure.ts";
+import { findPart, type Part } from "../../domain/flow-graph/structure.ts";
 import { isDown, withGateways } from "../../domain/problems/join-senders.ts";
-import { symptomsOf, type Symptom } from "../../domain/problems/symptoms.ts";
+import { symptomsOf, withFileReceivers, type Symptom } from "../../domain/problems/symptoms.ts";
 import { describeFleets } from "../data-flow/linked-hosts.ts";
 import type { Db } from "../database.ts";
 import { readDeclared, readGraphHosts, readMapHosts } from "../flow-graph/graph-hosts.ts";
@@ -20,7 +20,10 @@ export async function readSymptoms(
   const troubled = only?.length === 0 ? [] : await readTroubledHosts(db, visible, now, only);
   const all = await withoutDeclared(
     db,
-    troubled.flatMap((it) => symptomsOf(it, now.getTime())),
+    await withUnreadFiles(
+      db,
+      troubled.flatMap((it) => symptomsOf(it, now.getTime())),
+    ),
   );
   const failing = all.filter(({ kind }) => kind === "export_failing");
   if (failing.length === 0) return all;
@@ -48,9 +51,22 @@ async function addExporters(failing: readonly Symptom[], structureOf: ReadStruct
     }
 }
 
+/** One host of each fleet stands for the others. */
+async function withUnreadFiles(db: Db, all: readonly Symptom[]): Promise<readonly Symptom[]> {
+  const configs = new Map(
+    all.flatMap(({ host, trouble }) => (trouble?.is === "unread" ? [[host.fleet, host.config]] : [])),
+  );
+  if (configs.size === 0) return all;
+  const [structureOf, parts] = [await structureReader(db), new Map<string | null, readonly Part[]>()];
+  for (const [fleet, config] of configs) parts.set(fleet, (await structureOf(config)).parts);
+  return withFileReceivers(all, ({ host }) => parts.get(host.fleet) ?? []);
+}
+
+const isOfProcessor = ({ trouble, kind }: Symptom): boolean => kind === "data_dropped" && trouble?.is !== "unread";
+
 /** The flow graph knows whether a processor is meant to drop everything. One host of each fleet stands for the others. */
 async function withoutDeclared(db: Db, all: readonly Symptom[]): Promise<readonly Symptom[]> {
-  const examples = new Map(all.flatMap((it) => (it.kind === "data_dropped" ? [[it.cause, it] as const] : [])));
+  const examples = new Map(all.flatMap((it) => (isOfProcessor(it) ? [[it.cause, it] as const] : [])));
   if (examples.size === 0) return all;
   const [live, losing] = [await readLive(db, []), new Set<string>()];
   for (const [cause, { host, trouble }] of examples) {
@@ -58,5 +74,5 @@ async function withoutDeclared(db: Db, all: readonly Symptom[]): Promise<readonl
     if (graph?.components.some((it) => it.id === trouble?.site.id && it.finding?.verdict === "losing"))
       losing.add(cause);
   }
-  return all.filter((it) => it.kind !== "data_dropped" || losing.has(it.cause));
+  return all.filter((it) => !isOfProcessor(it) || losing.has(it.cause));
 }

@@ -57,6 +57,15 @@ async function readObserved(db: Db, { fleet, n }: RolloutDetail): Promise<(Troub
   return rows;
 }
 
+async function readFailedBefore(db: Db, { fleet, n }: RolloutDetail): Promise<string[]> {
+  const { rows } = await db.query<{ host: string }>(
+    `select host from flow_checks where fleet = $1 and n = $2 and state = 'no_evidence'
+        and status @> '{"findings": [{"caveat": "failed_before"}]}' limit ${WITH_CHECKS}`,
+    [fleet, n],
+  );
+  return rows.map(({ host }) => host);
+}
+
 async function areUpdatedOffline(db: Db, { fleet, n }: RolloutDetail): Promise<boolean> {
   const updated = `select from attempts a where a.fleet = $1 and a.n = $2 and a.direction = 'forward' and a.phase = 'succeeded'
     and not a.is_replaced and ${isPresent("a.host")}`;
@@ -114,6 +123,7 @@ export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Pro
     hasFailedCheck: waves.some(({ analysis }) => analysis?.some((one) => one.state === "failed") === true),
     lacksLeader: it.promotion?.status === "no_evidence",
     flow,
+    ...(it.holds.data_flow?.flow === "no_evidence" && { failedBefore: await readFailedBefore(db, it) }),
     isUngated: it.policy.dataFlow === undefined,
     groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),
     hosts: hasStopped && hosts.length === 0 ? await readHosts(db, it) : hosts,

@@ -41,8 +41,8 @@ export async function readTroubledHosts(
         case when not a.connected then ${AWAITED_BY} end as "awaitedBy", encode(${APPLIED}, 'hex') as config,
         case when not ${isHealthyAgent("a")} then a.last_error end as unhealthy,
         case when not a.healthy then ${msOf("a.unhealthy_since")} end as "unhealthyMs",
-        case when a.connected and (not a.healthy or ${isUnresponsive("h")}) then (select collector_restarts from agents u where u.collector_uid = a.uid
-          and u.kind = 'updater' and u.link = 'linked' order by u.last_seen_at desc limit 1) end as restarts,
+        case when a.uid in (select collector_uid from agents where collector_restarts is not null) then (select collector_restarts from agents u
+          where u.collector_uid = a.uid and u.collector_restarts is not null and u.connected and u.link = 'linked' limit 1) end as restarts,
         case when ${isUnresponsive("h")} then ${msOf("coalesce((select max(at) from flow_samples where host = h.host), h.at)")} end as "unresponsiveMs",
         case when ${isNotReceiving("h")} then ${msOf("h.received_at")} end as "silentMs",
         case when ${isNotDelivering("h")} then jsonb_build_object('sinceMs', ${msOf("h.stalled_since")}, 'atMs', ${msOf("h.stalled_at")}) end as stall,
@@ -52,7 +52,7 @@ export async function readTroubledHosts(
           from attempts where host = a.uid and (fleet = w.fleet) is true order by finished_at desc nulls first limit 1) end as failure
        from ${HOSTS} and ($3::uuid[] is null or a.uid = any($3)) offset 0) x
       where "isUnassigned" or cardinality(drift) > 0
-         or num_nonnulls("offlineMs", unhealthy, "unresponsiveMs", "silentMs", stall, troubles, "renderError", nullif("leftCode", 'held'), failure) > 0
+         or num_nonnulls("offlineMs", unhealthy, "unresponsiveMs", "silentMs", stall, troubles, restarts, "renderError", nullif("leftCode", 'held'), failure) > 0
       order by "hostName", uid`,
     [visible, new Date(now.getTime() - STARTING_MS), only],
   );

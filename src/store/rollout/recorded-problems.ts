@@ -20,6 +20,11 @@ async function readRecorded(db: Db, { fleet, n }: RolloutName): Promise<Recorded
   return last?.kind === "problem" ? last : undefined;
 }
 
+export async function readUnheldProblem(db: Db, name: RolloutName): Promise<Brief | undefined> {
+  const last = await readRecorded(db, name);
+  return last?.isUnheld && last.problem;
+}
+
 const isSame = (last: Recorded | undefined, { headline, action }: Brief): boolean =>
   last?.problem.headline === headline && last.problem.action.text === action.text;
 
@@ -50,7 +55,7 @@ export async function recordUnheldProblem(tx: Db, name: RolloutName, now: Date):
 
 /** For a running wave. It takes no lock while all is well. */
 export async function followAwaitedHosts(pool: Pool, name: RolloutName, now: Date): Promise<void> {
-  if ((await findAwaitedHosts(pool, name)).length === 0 && (await readRecorded(pool, name))?.isUnheld !== true) return;
+  if ((await findAwaitedHosts(pool, name)).length === 0 && (await readUnheldProblem(pool, name)) === undefined) return;
   await transaction(pool, async (tx) => {
     const row = await readRollout(tx, name.fleet, name.n, "update");
     if (row?.state === "running") await recordUnheldProblem(tx, name, now);

@@ -6,7 +6,7 @@ import { agentErrorText } from "../../../domain/agents/agent-error.ts";
 import { identityOf } from "../../../domain/agents/build-identity.ts";
 import { classifyAgent } from "../../../domain/agents/classify.ts";
 import { reviewCleanExit, type ConfigHealth } from "../../../domain/agents/clean-exit.ts";
-import { readRestarts } from "../../../domain/agents/collector-restarts.ts";
+import { readRestarts, restartsAfter } from "../../../domain/agents/collector-restarts.ts";
 import { healthAfter, unhealthyComponents } from "../../../domain/agents/health-since.ts";
 import { pipelinesOf } from "../../../domain/agents/evaluate-health.ts";
 import { receivesData } from "../../../domain/agents/receives-data.ts";
@@ -297,7 +297,7 @@ function applyHealth(record: AgentRecord, health: ComponentHealth, rawHealth: Bu
     readRestarts(health, now.getTime()),
   ];
   record.updateAttempt = update === undefined ? null : (readUpdateComponent(update) ?? null);
-  record.collectorRestarts = restarts?.count ? restarts : null;
+  record.collectorRestarts = restartsAfter(record.collectorRestarts, restarts, now.getTime());
 }
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {

@@ -48,11 +48,17 @@ function verdictOf(
   return harms.some(isSevere) && succeededForMs < OBSERVATION.urgentMs ? "harmful" : "tolerated";
 }
 
+/** A hold lasts until its finding recovers, whereas one unclear window ends a revert. */
+const asHeld = ({ findings = [], ...check }: FlowCheck): FlowCheck => ({
+  ...check,
+  state: "unconfirmed",
+  findings: findings.map((it) => (it.action === "revert" ? { ...it, action: "hold" } : it)),
+});
+
 /** `succeededForMs`: the time since the rollout's success. */
 export function observeHost(facts: HostFacts, succeededForMs: number | null): Checked & { verdict: Verdict | null } {
   const checked = checkHost(facts);
   // The host keeps the change, so its check continues like that of a held one.
-  const check: FlowCheck =
-    checked.check.state === "regressed" ? { ...checked.check, state: "unconfirmed" } : checked.check;
+  const check = checked.check.state === "regressed" ? asHeld(checked.check) : checked.check;
   return { ...checked, check, verdict: verdictOf(check, facts.change, succeededForMs) };
 }

@@ -60,6 +60,11 @@ export const causeOfLimiter = (id: string): ErrorCause => ({
   remedy: "Raise the processor's limit in Git if the host has the memory, or spread the load over more hosts",
 });
 
+export const causeOfUnreadLines = (id: string | null): ErrorCause => ({
+  headline: `Receiver ${id} makes no records from the new lines of its files`,
+  remedy: "Check that the receiver's operators can parse the lines, and correct them in Git",
+});
+
 export function causeOfError({ kind, id }: { kind: string; id: string | null }, error = ""): ErrorCause | undefined {
   const find = (rows: readonly Row[], text: string, suffix = ""): ErrorCause | undefined => {
     const row = rows.find(([pattern]) => pattern.test(text));

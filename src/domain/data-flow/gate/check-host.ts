@@ -72,9 +72,18 @@ export function checkHost(facts: HostFacts, rules = RULES): Checked {
   const host = services === undefined ? scene : { ...scene, services, check: { ...scene.check, services } };
   const findings = applyRules(rules, host, facts.comparisonHosts);
   const verdict = decide({ ...host, findings, isWaived: facts.isWaived });
-  const check = returnIfUnanswered(verdict, facts);
+  const check = { ...returnIfUnanswered(verdict, facts), strands: strandedByReturn(findings, facts.change) };
   return { ...withFigures(check, host), ...scheduleNext(check, host) };
 }
+
+/** An exporter that holds data on disk, in a queue that the earlier configuration would not read. */
+const strandedByReturn = (findings: readonly GateFinding[], { outputs }: FlowChange): string | undefined =>
+  outputs.find(
+    ({ signal, before, after }) =>
+      after?.isPersistent === true &&
+      (before?.id !== after.id || before.isPersistent !== true) &&
+      findings.some(({ result, site }) => result === "delayed" && site.signal === signal && site.id === after.id),
+  )?.after?.id;
 
 /** Time in which no worker ran the check does not count as waiting, because the server may have got no reports either. */
 function startClocks(facts: HostFacts): FlowCheck {

@@ -77,6 +77,8 @@ export type Fault = { key: string; says: string; allowances: Allowance[] };
 
 /** The state, the sentences, the cause and the allowances are derived from the findings. */
 export type FlowCheck = {
+  /** The exporter whose queued data a rollback of the host would leave unsent on its disk. */
+  strands?: string | undefined;
   /** The deciding one comes first. Absent until the check has run, and in rows up to 0.5.0: see `findingsOf`. */
   findings?: GateFinding[];
   state: FlowState;
