@@ -271,3 +271,53 @@ test("a sender that moves between gateways behind a local proxy is not lost", as
     items: [{ name: "pay", state: "moved" }, { name: "shop" }],
   });
 });
+
+const local = (connections: number) => ({ ports: [{ port: 4317, local: connections, remote: 0, isLoopback: true }] });
+
+test.each([
+  ["has left it before", "h1"],
+  ["was never there", "h2"],
+])("a sender that moves onto a canary that drops its data is lost, although it %s", async (_, first) => {
+  let carrier = first;
+  await start({ hosts: 2, audit: [first] });
+  for (const host of world.hosts)
+    host.reports = () => {
+      if (carrier === first && host.config?.batch === TRAP) carrier = "h2";
+      const hasAudit = host.name === carrier.replace("back to ", "");
+      const report = reportOf(host, hasAudit, true);
+      const group = must(report.services?.groups[0]);
+      // Its further services make h1 the canary.
+      const more = host.name === "h1" ? ["a", "b"].map((name) => ({ name, count: 30, pauseMs: 2_000 })) : [];
+      const services = { attributes: [], groups: [{ ...group, counts: [...group.counts, ...more] }] };
+      return { ...report, services, offered: local(hasAudit ? 2 : 1) };
+    };
+  await pass(12);
+  await change(TRAP, [TOTAL], APPROVED);
+  expect([...standing(TRAP), (await shown()).services?.lost]).toEqual(["waiting_approval", 1, []]);
+  carrier = "back to h1";
+  await pass();
+  expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
+  expect(await world.control("resume")).toMatchObject(REFUSED);
+  carrier = "back to h2";
+  await pass();
+  expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["waiting_approval", []]);
+});
+
+test("the last gateway behind a local proxy may stay idle, once the others have its traffic", async () => {
+  await start({ hosts: 2 });
+  for (const host of world.hosts)
+    host.reports = () => {
+      const sent = count({ batch: CORRECT }) < 2 ? 3_000 : host.name === "h1" ? 6_000 : 0;
+      return {
+        receivers: [{ id: "otlp", signal, accepted: sent, refused: 0 }],
+        exporters: [{ id: "debug", signal, sent, failed: 0, queueSize: 0, queueCapacity: 0 }],
+        offered: local(sent / 3_000),
+      };
+    };
+  await world.commit({ batch: REPAIRED, sections: sectionsOf(REPAIRED) });
+  await pass(12);
+  const [waves, dataFlow] = [[{ name: "canary", upTo: 1 }], { onNoEvidence: "continue" } as const];
+  await world.commit({ batch: CORRECT, sections: sectionsOf(CORRECT), policy: { waves, dataFlow } });
+  await pass(12);
+  expect(standing(CORRECT)).toEqual(["succeeded", 2]);
+});

@@ -37,7 +37,7 @@ import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../../st
 import { watchHosts } from "./start-flow-checks.ts";
 import { serviceKey, type ServiceResult } from "../../domain/data-flow/services/result.ts";
 import {
-  readArrivedRates,
+  readPool,
   readDeliveredServices,
   writeDeliveredServices,
   type Delivery,
@@ -121,11 +121,8 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
   const linked: string[] = [];
   batch.delivered = await readDeliveredServices(db, scope.row, [...new Set(prepared.flatMap(serviceKeysOf))]);
   const missing = prepared.filter(({ baseline, from }) => mayHaveMoved({ baseline, check: from.check }));
-  const arrived = await readArrivedRates(
-    db,
-    scope.row,
-    missing.map(({ from }) => from.offeredAt.getTime()),
-  );
+  const offeredMs = Math.max(...missing.map(({ from }) => from.offeredAt.getTime()));
+  const pool = missing.length === 0 ? undefined : await readPool(db, scope.row, offeredMs);
   for (const [forMs, group] of groups) {
     const hosts = group.flatMap((it) => [it.from.host, ...linkedHostsOf(it, nowMs)]);
     const reports = await readFlowSamples(db, hosts, nowMs - forMs);
@@ -134,7 +131,7 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
         ...factsOf(it, reports, scope),
         untested,
         moved,
-        arrived: missing.includes(it) ? arrived : undefined,
+        pool: missing.includes(it) ? pool : undefined,
         isProved: (key: string): boolean => (batch.delivered.get(key) ?? it.from.host) !== it.from.host,
         comparisonHosts: comparisonHostsFor(it.from.host, comparisonHosts),
       };

@@ -1,5 +1,5 @@
 /** What is known about a rollout that waits for a user, and what that says for or against its change. */
-import { isServiceLoss, isTrouble } from "../data-flow/finding.ts";
+import { isServiceLoss } from "../data-flow/finding.ts";
 import { isStop, type FlowCheck, type FlowState } from "../data-flow/gate/flow-check.ts";
 import type { Signs } from "../explain/advise-controls.ts";
 import { needsFix, type CauseGroup } from "../explain/explain-groups.ts";
@@ -65,7 +65,7 @@ const speaksAgainst = ({ state, check, offlineMs }: TroubledHost): boolean =>
   offlineMs === null &&
   (check.findings
     ?.filter(isStop)
-    .some((it) => isTrouble(it) || (it.rule !== "blind_exporter" && it.details?.because !== "senders_left")) ??
+    .some((it) => it.rule !== "blind_exporter" && it.details?.because !== "senders_left") ??
     true);
 
 export function signsOf({

@@ -182,7 +182,9 @@ export function describeHolds(holds: Holds): string {
   if (holds.threshold?.namesCause !== true) return describeBlockers(blockersOf({ holds: distinctHolds(holds) }));
   // The same failures usually cause the `no_evidence` hold too, so it is left out.
   const others = describeHolds(only(holds, (hold) => hold !== "threshold" && hold !== "no_evidence"));
-  return others === "" ? holds.threshold.reason : `${holds.threshold.reason}; ${others}`;
+  const { reason } = holds.threshold;
+  // The hold for a loss repeats the headline of that failure.
+  return [reason, ...others.split("; ").filter((it) => it !== "" && !reason.split("; ").includes(it))].join("; ");
 }
 
 export const describeBlockers = (blockers: readonly Blocker[]): string =>

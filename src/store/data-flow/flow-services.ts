@@ -7,7 +7,7 @@ import type { Db } from "../database.ts";
 import { ITS_ATTEMPT } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
-import { arrivedRates } from "../../domain/data-flow/rules/services/elsewhere.ts";
+import { poolOf, type Pool } from "../../domain/data-flow/rules/services/elsewhere.ts";
 import { readEnds } from "./flow-reports.ts";
 import { headlineIn } from "./headline.ts";
 
@@ -79,26 +79,14 @@ export async function writeDeliveredServices(
 /** A pool of gateways is seldom larger. */
 const MAX_POOL = 100;
 
-/** The services that the rollout's hosts have gained since the latest of these offers. */
-export async function readArrivedRates(
-  db: Db,
-  { fleet, n }: RolloutName,
-  offeredMs: readonly number[],
-): Promise<Map<string, number>> {
-  if (offeredMs.length === 0) return new Map();
+/** The services that the rollout's hosts have, and have gained since `offeredMs`. */
+export async function readPool(db: Db, { fleet, n }: RolloutName, offeredMs: number): Promise<Pool> {
   const { rows } = await db.query<{ host: string }>(
-    `select host from targets where fleet = $1 and n = $2 order by ord limit ${MAX_POOL}`,
+    `select host from targets where fleet = $1 and n = $2 order by ord limit ${MAX_POOL + 1}`,
     [fleet, n],
   );
-  return arrivedRates(
-    (
-      await readEnds(
-        db,
-        rows.map(({ host }) => host),
-        Math.max(...offeredMs),
-      )
-    ).values(),
-  );
+  const hosts = rows.slice(0, MAX_POOL).map(({ host }) => host);
+  return poolOf([...(await readEnds(db, hosts, offeredMs)).values()], n > 0 && rows.length <= MAX_POOL);
 }
 
 const MAX_SHOWN_HOSTS = 100;

@@ -7,7 +7,7 @@ import { serviceKey } from "../../domain/data-flow/services/result.ts";
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import type { ComparisonHost } from "../data-flow/comparison-hosts.ts";
 import { readFlowSamples } from "../data-flow/flow-reports.ts";
-import { readArrivedRates } from "../data-flow/flow-services.ts";
+import { readPool } from "../data-flow/flow-services.ts";
 import { mayHaveMoved } from "../../domain/data-flow/rules/services/compare.ts";
 import { watchFlow } from "../data-flow/flow-watches.ts";
 import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../data-flow/prepare-checks.ts";
@@ -92,7 +92,7 @@ async function observe(
     isWaived: false,
     samples: withSharers(reports.get(from.host) ?? [], sharersOf(it, reports)),
     comparisonHosts: others.map((one) => ({ ...one, samples: reports.get(one.host) ?? [] })),
-    arrived: mayHaveMoved({ baseline, check: from.check }) ? await readArrivedRates(pool, row, [offeredMs]) : undefined,
+    pool: mayHaveMoved({ baseline, check: from.check }) ? await readPool(pool, row, offeredMs) : undefined,
     isProved: (key: string) => proved.some((one) => one.state === "delivered" && serviceKey(one) === key),
   };
   const succeededForMs = row.state === "succeeded" ? nowMs - (row.finishedAt?.getTime() ?? nowMs) : null;

@@ -21,7 +21,8 @@ export type Verdict = "open" | "harmful" | "tolerated";
 
 const isHarm = (it: GateFinding): boolean =>
   isStop(it) &&
-  (isTrouble(it) ? it.result !== "grown" : it.rule === "silent" && it.details?.because !== "senders_left");
+  it.details?.because !== "senders_left" &&
+  (isTrouble(it) ? it.result !== "grown" : it.rule === "silent");
 
 /** No rollback repairs the backend of an exporter whose path is as it was. */
 const isOfBackend = ({ rule, site }: GateFinding, { isComplete, outputs }: FlowChange): boolean =>

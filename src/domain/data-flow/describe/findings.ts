@@ -85,7 +85,9 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
       : `${it.signal} to ${it.id} are outside the margin of ${marginText(it.forecast?.margin ?? 0)}`,
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
   service_silent: (it) =>
-    `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""}${it.because === "shifted" ? " through this host" : ""} since this change${it.before}`,
+    it.because === "vanished"
+      ? `${it.names} ${it.has} stopped sending ${it.signal} during this change${it.before}`
+      : `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""}${it.because === "shifted" ? " through this host" : ""} since this change${it.before}`,
   service_unnamed: (it) =>
     `no ${it.signal} have had the name of ${it.names} since this change, and ${it.evidence === "count" ? "unnamed" : "unnamed or newly named"} ${it.signal} have appeared instead`,
   service_fell: (it) => `the ${it.signal} of ${it.names} fell ${it.rates}, far more than the total`,
@@ -132,6 +134,9 @@ export function describeFinding(finding: Finding, address?: string): string {
     it.because === "senders_left" && "its senders have not reconnected to this host",
     it.because === "summed" && "that is the sum of the hosts that share its source",
     it.because === "shifted" && "other hosts get more of it, so a sender may have moved",
+    it.because === "vanished" &&
+      it.rule === "service_silent" &&
+      "a sender may have moved to a changed host that drops its data",
     it.compared,
   ];
   return clauses.filter(Boolean).join("; ");

@@ -56,7 +56,7 @@ function outputOf(route: Route, inputs: readonly Stream[], { baseline, policy, l
   const pauseMs = Math.max(-Math.log(FALSE_ALARM) * gapMs, longestPauseMs(of.activeShare, baseline));
   return {
     site: siteOfRoute(route),
-    details: { rateBefore: before.sentRate },
+    details: { rateBefore: before.sentRate, because: sources.find((it) => it.items === 0)?.details?.because },
     items: exportedOn(route, ledger.total).sent,
     quietMs: Math.max(policy.maxWaitMs, pauseMs, 2 * lagMs, ...sources.map((it) => it.quietMs)),
     isUsual: Math.max((FEWEST_ITEMS / 2) * gapMs, 2 * lagMs) <= LONGEST_WAIT_MS && sources.every((it) => it.isUsual),

@@ -49,6 +49,8 @@ function floorOf(source: Source, scene: Scene): Gauge | [] {
   const explain = ({ latest }: Observed): Notes => {
     const allowances = allowanceAt(site, "lost", measure(latest));
     if (isRemoved) return { allowances, caveat: "ordered", details: { removed: "receiver" } };
+    const left = source.hasMoved === true && !isChanged && scene.change.isComplete === true;
+    if (left) return { allowances, caveat: "uncertain", details: { because: "senders_left" } };
     const [isSilent, isFirm] = [measure(latest).measured === 0, covers(baseline.ms, FIRM_BASELINE_MS) || everyMs > 0];
     if (!isFirm && !isChanged && !(isSilent && covers(baseline.ms, FIRM_BASELINE_MS / 2)))
       return { allowances, caveat: "traffic" };

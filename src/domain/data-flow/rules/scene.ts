@@ -6,15 +6,12 @@ import { isLocalExporter } from "../components.ts";
 import type { Totals } from "../ledger.ts";
 import { queueState } from "../queue.ts";
 import { SIGNALS } from "../summary.ts";
-import type { Setting } from "./line-count.ts";
-import { sourcesOf, type Source } from "./sources.ts";
+import { sourcesOf, type Given, type Source } from "./sources.ts";
 import type { ServiceResult } from "../services/result.ts";
 
-export type Scene = Setting & {
+export type Scene = Given & {
   /** Traffic varies with the time of day. A `dated` baseline is too old for volumes, and an `old` one always was. */
   age: "current" | "dated" | "old";
-  /** A comparison host's components are tested although the change has not edited them there. */
-  isComparison: boolean;
   wave?: number;
   /** The part of the total up to the end of the latest outage or other firm failure. */
   excused?: Totals | undefined;

@@ -5,9 +5,9 @@ import type { Baseline, ReceiverBaseline, SignalBaseline } from "../gate/baselin
 import { addedTo, exportersFedBy, pairOf, replacementsOf, type FlowChange, type Pair } from "../gate/flow-change.ts";
 import { allowanceFor, isRetired } from "../gate/flow-policy.ts";
 import { remoteSenders } from "../gate/offered-baseline.ts";
-import { ratio, sumOf } from "../ledger.ts";
+import { acceptedBy, ratio, sumOf, totalsOf } from "../ledger.ts";
 import type { PortUse } from "../offered.ts";
-import type { FlowSample } from "../summary.ts";
+import { perSecond, type FlowSample, type Signal } from "../summary.ts";
 import type { Input } from "../topology.ts";
 import { lineCountOf, type LineCount, type Setting } from "./line-count.ts";
 
@@ -31,7 +31,7 @@ export type Source = {
   slowdown?: number;
   /** Set if the lines of its files are counted, which replaces the tests of its rate. */
   lines?: LineCount | undefined;
-  /** Remote senders have left although the host still listens for them, as behind a balancer. */
+  /** Senders have left although the host still listens for them, as behind a balancer. */
   hasMoved?: boolean;
   /** The host may stay silent here once another changed host has delivered this traffic. */
   isOptional?: boolean;
@@ -39,10 +39,38 @@ export type Source = {
   own?: ReceiverBaseline;
 };
 
+export type Given = Setting & {
+  /** A comparison host's components are tested although the change has not edited them there. */
+  isComparison: boolean;
+  comparisonHosts?: readonly { baseline: Baseline; samples: readonly FlowSample[] }[];
+};
+
 function haveSendersMoved({ offered }: Baseline, last: FlowSample | undefined): boolean {
   const ports = last?.offered?.ports;
   if (ports === undefined || remoteSenders(ports) >= (offered?.staying ?? 0)) return false;
   return (offered?.senders ?? []).every((it) => whyCutOff(it, ports) === undefined);
+}
+
+/**
+ * Behind a local proxy, senders look local. They have moved if a receiver gets nothing, and other hosts get its traffic.
+ * That is `firm` if the gain is beyond their usual variation, and not far more than is missing.
+ */
+function takenOver(signal: Signal, own: ReceiverBaseline, given: Given): "firm" | "likely" | undefined {
+  const [{ id, rate }, { baseline, ledger, policy, comparisonHosts = [] }] = [own, given];
+  const [{ total }, ports = []] = [ledger.window(policy.windowMs), ledger.samples.at(-1)?.offered?.ports];
+  if (total.ms === 0 || total.signals[signal].refused + acceptedBy(total.signals[signal], [id]) > 0) return undefined;
+  if (baseline.offered?.senders?.every((it) => whyCutOff(it, ports) === undefined) !== true) return undefined;
+  const gains = comparisonHosts.flatMap((it) => {
+    const now = totalsOf(it.samples.filter(({ atMs }) => atMs > total.endMs - total.ms));
+    const receivers = it.baseline.signals.find((one) => one.signal === signal)?.receivers;
+    const { rate: usual = 0, minRate = 0 } = receivers?.find((one) => one.id === id) ?? {};
+    // A host that was changed minutes ago has too short a past, so it is assumed to vary as this one does.
+    const noise = usual - Math.max(minRate, usual * ratio(own.minRate, rate));
+    return now.ms === 0 ? [] : { rate: perSecond(acceptedBy(now.signals[signal], [id]), now.ms) - usual, noise };
+  });
+  const gain = sumOf(gains, (it) => it.rate);
+  if (gain < rate / 2) return undefined;
+  return gain <= 2 * rate && sumOf(gains, (it) => Math.max(0, it.rate - it.noise)) >= rate / 2 ? "firm" : "likely";
 }
 
 export function whyCutOff({ port, remote }: PortUse, ports: readonly PortUse[]): "closed" | "localhost" | undefined {
@@ -56,7 +84,7 @@ export const siteOfSource = ({ of: { signal }, before, ids }: Source): Site =>
     : { kind: "receiver", signal, id: ids[0] ?? before.id, was: before.id };
 
 /** A signal that only connectors feed has no source, because their output restarts with the collector. */
-export function sourcesOf(of: SignalBaseline, setting: Setting & { isComparison: boolean }): Source[] {
+export function sourcesOf(of: SignalBaseline, setting: Given): Source[] {
   const { baseline, change, policy, ledger } = setting;
   const { signal, receivers } = of;
   const allowed = allowanceFor(policy, "rate", signal);
@@ -82,11 +110,18 @@ export function sourcesOf(of: SignalBaseline, setting: Setting & { isComparison:
     if (ids.length === 0 && isRetired(policy, signal, exportersFedBy(change, signal, before.id))) return [];
     const otherRate = sumOf(receivers, (it) => (it !== before && ids.includes(it.id) ? it.rate : 0));
     const times = { wasEveryMs: pair?.before?.everyMs ?? 0, everyMs: pair?.after?.everyMs ?? slowest("after", ids) };
-    const hasMoved = !(pair?.before?.isBound ?? isHostBound(before.id)) && haveSendersMoved(baseline, last);
+    const canMove = !(pair?.before?.isBound ?? isHostBound(before.id));
+    const isSame = change.isComplete === true && pair?.isChanged === false;
+    const move =
+      canMove && haveSendersMoved(baseline, last)
+        ? "firm"
+        : canMove && isSame
+          ? takenOver(signal, before, setting)
+          : undefined;
     return {
       lines: readsLines(before.id) && lines?.isComplete === true ? lines : undefined,
-      hasMoved,
-      isOptional: hasMoved && change.isComplete === true && pair?.isChanged === false,
+      hasMoved: move !== undefined,
+      isOptional: move === "firm" && isSame,
       of,
       ...(before.shared !== undefined && ids.includes(before.id) && !setting.isComparison
         ? { before: before.shared, own: before }

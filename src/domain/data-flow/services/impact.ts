@@ -81,7 +81,8 @@ const GROUPS: [label: string, states: ServiceState[]][] = [
   ["Name lost or changed", ["unnamed"]],
   ["Mostly lost", ["fell"]],
   ["Lost as accepted", ["accepted"]],
-  ["Not seen since the change, so unknown", ["awaited", "unknown", "moved", "ended"]],
+  ["Not seen since the change, so unknown", ["awaited", "unknown", "ended"]],
+  ["Moved to other hosts, so unknown", ["moved"]],
 ];
 /** Smaller changes are mostly noise. */
 const NOTABLE = 0.8;
@@ -121,7 +122,7 @@ export function describeImpact(
   if (absent.length > 0) missing.unshift(`Lost earlier with this change, and not seen since: ${servicesText(absent)}.`);
   const seen = findings.some(isBehindCounts)
     ? `The counts of ${hosts} are taken before the export, so they do not show which services arrive.`
-    : `Every service of ${hosts} has been seen there since the change.`;
+    : `Every service of ${hosts} has been seen ${counted > 1 ? "on at least one of them" : "there"} since the change.`;
   const head = missing.length === 0 ? [seen] : missing;
   return [
     ...head,

@@ -41,6 +41,10 @@ export type ServiceResult = {
   isShifted?: true;
   /** For a loss: the host's input has changed too, and other hosts have gained the service, but no move is proved. */
   mayHaveLeft?: true;
+  /** It has moved to other hosts at some time since the change. */
+  wasAway?: true;
+  /** Since when no comparison host has it either. See `vanishedServices`. */
+  goneMs?: number;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

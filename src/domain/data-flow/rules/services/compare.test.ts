@@ -322,6 +322,13 @@ test.each<[string, Record<string, number>, Traffic, Options, string]>([
   expect(outcome(then(after, LOCAL), { ...options, other })).toBe(expected);
 });
 
+test("a service that has moved away is delivered as soon as it returns", () => {
+  const isAway = (ms: number) => ms > 0 && ms <= 10 * MINUTE;
+  const traffic: Traffic = (ms) => (ms <= 0 ? LOCAL : isAway(ms) ? THINNED : { ...THINNED, audit: 180 });
+  const other: Traffic = (ms) => (isAway(ms) ? LOCAL : { shop });
+  expect(outcome(traffic, { ...TOTAL, other, minutes: 13 })).toBe("passed delivered");
+});
+
 test("a loss that may be a move is stated only for its host", () => {
   const { findings } = checkOf(then({ ...THINNED, cart: 0.3 * shop }, LOCAL), { ...TOTAL, other: burstyOther });
   expect(findings?.find(({ rule }) => rule === "service_silent")?.details?.because).toBe("shifted");

@@ -2,21 +2,14 @@
 import { MIN_ITEMS } from "../../gate/baseline.ts";
 import type { ComparisonSamples } from "../../gate/comparison-hosts.ts";
 import { measuredDrop, serviceDrop } from "../../gate/flow-policy.ts";
-import { rareWaitMs } from "../../gate/timing.ts";
 import { covers, sumOf } from "../../ledger.ts";
 import type { HostScene } from "../scene.ts";
 import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "../../services/baseline.ts";
-import { createElsewhere } from "./elsewhere.ts";
+import { createElsewhere, hasRemoteSenders, type Pool } from "./elsewhere.ts";
+import { MISSED_ITEMS, quietMs, REGULAR_MS } from "./quiet.ts";
+import { vanishedServices } from "./vanished.ts";
 import { hasLostCounts, outletsOf, type Outlet } from "./outlets.ts";
 import { serviceKey, worstFirst, type ServiceResult } from "../../services/result.ts";
-
-/** A service with no longer pauses is regular. */
-const REGULAR_MS = 120_000;
-/** So many items that come at random are all missing only once in 20,000 times. */
-const MISSED_ITEMS = 10;
-
-/** A host has many services, so each gets longer than a receiver does: 45 minutes by default. */
-const LONGEST = 1.5;
 
 type Case = {
   habit: ServiceHabit;
@@ -39,16 +32,17 @@ export type KnownServices = {
   isProved?: (key: string) => boolean;
   /** It has left a changed host, and no changed host delivers it. */
   moved?: readonly string[];
-  /** See `arrivedRates`. */
-  arrived?: ReadonlyMap<string, number> | undefined;
+  /** Read only if `mayHaveMoved`. */
+  pool?: Pool | undefined;
 };
 
 /** Undefined if the host counts neither before nor after the change. */
 export function compareServices(
   host: HostScene,
   others: readonly ComparisonSamples[],
-  { isProved = () => false, moved = [], arrived }: KnownServices,
+  known: KnownServices,
 ): ServiceResult[] | undefined {
+  const { isProved = () => false, moved = [], pool } = known;
   const [{ baseline, check, ledger, policy }, now] = [host, host.ledger.sum?.services];
   const past = baseline.services;
   if (now === undefined || hasLostCounts(ledger)) return withoutCounts(host);
@@ -57,7 +51,8 @@ export function compareServices(
   // With other identifying attributes, the same data has other names.
   const isComparable = ({ name }: ServiceHabit): boolean =>
     past?.attributes.join() === now.attributes.join() || !lacksName(name, past?.attributes ?? []);
-  const compared = (past === undefined ? [] : outletsOf(past, now, host)).flatMap((outlet) =>
+  const outlets = past === undefined ? [] : outletsOf(past, now, host);
+  const compared = outlets.flatMap((outlet) =>
     outlet.before.services.map((habit): ServiceResult => {
       const [id, count] = [{ signal: outlet.before.signal, name: habit.name }, countOf(habit, outlet, host)];
       const [key, drop] = [serviceKey(id), serviceDrop(policy, id, outlet.ids)];
@@ -71,7 +66,7 @@ export function compareServices(
         kept,
         earlier: earlier.get(key),
         isProved: isProved(key),
-        arrivedRate: arrived?.get(key) ?? 0,
+        arrivedRate: pool?.arrived.get(key) ?? 0,
       };
       const verdict: Verdict = !isComparable(habit)
         ? { state: count > 0 ? "delivered" : "unknown" }
@@ -84,7 +79,8 @@ export function compareServices(
         ...rates,
         ...verdict,
         ...(sendsLess(count, at) && { isLess: true }),
-        ...(outlet.isShifted && { isShifted: true }),
+        ...((outlet.isShifted || at.earlier?.wasAway) && { isShifted: true }),
+        ...((verdict.state === "moved" || at.earlier?.wasAway) && { wasAway: true }),
         ...(mayHaveLeft(verdict, at) && { mayHaveLeft: true }),
       };
     }),
@@ -100,7 +96,8 @@ export function compareServices(
       };
     }),
   );
-  return oneEach([...compared.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
+  const all = [...vanishedServices(host, outlets, others, { isProved, moved, pool }), ...compared];
+  return oneEach([...all.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
 }
 
 /** Items that are not due yet, wait in a batch, or no longer come to this host are not missing. */
@@ -139,32 +136,15 @@ function countOf({ name }: ServiceHabit, { counts, all, before }: Outlet, { base
   return Math.max(0, ...[...all].map(([id, it]) => (it.has(name) && !had(id) ? (it.get(name) ?? 0) : 0)));
 }
 
-/** How long the service must be silent before that means anything. Infinite for a rare one. */
-function quietMs({ habit: { pauseMs, rate }, outlet, host: { policy }, drop }: Case, pauses = 4): number {
-  const kept = Math.min(outlet.passed, 1 - drop);
-  if (pauseMs === null || 1.5 * pauseMs > rareWaitMs(policy)) return Infinity;
-  // A sampler keeps or drops whole traces.
-  const thinnedMs =
-    kept > 0.9 ? 0 : ((outlet.before.signal === "traces" ? 10 : 1) * 1000 * MISSED_ITEMS * (1 - kept)) / (rate * kept);
-  if (thinnedMs > 5 * rareWaitMs(policy)) return Infinity;
-  return Math.max(
-    policy.windowMs,
-    Math.min(LONGEST * rareWaitMs(policy), Math.max(pauses * Math.max(pauseMs, 1000 / rate), thinnedMs)) + outlet.lagMs,
-  );
-}
-
-/** A restart moves such senders to other hosts. */
-const hasRemoteSenders = ({ baseline }: Pick<HostScene, "baseline">): boolean =>
-  baseline.offered?.senders?.some(({ remote }) => remote > 0) === true;
-
 /** Whether to look for a missing service beyond the few comparison hosts. A local sender may be a proxy. */
 export const mayHaveMoved = (host: Pick<HostScene, "baseline" | "check">): boolean =>
   (host.baseline.offered?.senders?.length ?? 0) > 0 &&
-  host.check.services?.some((it) => it.state === "awaited" || it.basis === "silence") === true;
+  host.check.services?.some((it) => it.state === "awaited" || it.basis === "silence" || it.goneMs !== undefined) ===
+    true;
 
 function hasMoved(at: Case, lostRate: number): boolean {
   const { habit, outlet, host, earlier, elsewhere, arrivedRate } = at;
-  if (earlier?.state === "moved") return true;
+  if (earlier?.wasAway) return true;
   // One report shows that a host lacked a service only if that service never pauses for long.
   if ((habit.pauseMs ?? Infinity) <= REGULAR_MS / 4 && arrivedRate >= lostRate / 4) return true;
   const { hasAppeared, gainedRate } = elsewhere(outlet.before.signal, habit.name);
@@ -247,7 +227,7 @@ function evaluateSilence(at: Case): Verdict {
   if ([...outlet.all.values()].some((it) => it.has(habit.name))) return { state, exporter, basis: "silence", drop: 1 };
   if (!isUnnamed && hasMoved(at, habit.rate)) {
     const { isBrief, hasAppeared } = at.elsewhere(signal, habit.name);
-    return { state: isBrief && !hasAppeared && !wasLost && earlier?.state !== "moved" ? "awaited" : "moved" };
+    return { state: isBrief && !hasAppeared && !wasLost && !earlier?.wasAway ? "awaited" : "moved" };
   }
   const hasEnded = earlier?.state === "ended" || at.elsewhere(signal, habit.name).silentMs >= waitMs / 2;
   if (hasEnded && !wasLost && !isUnnamed) return { state: "ended" };
@@ -277,9 +257,10 @@ function evaluateAmount(count: number, at: Case): Verdict {
     (outlet.mayThin && (!hasRemoteSenders(host) || host.ledger.total.signals[outlet.before.signal].filtered >= least));
   const isDue = host.age === "current" && covers(ms, Math.max(quietMs(at), habit.isEven ? 0 : LEVEL_MS));
   // A few items do not end a silence that has held the rollout.
-  const stays =
-    earlier?.basis !== undefined &&
-    recentCount(at) < (tolerated * habit.lowRate * at.kept * host.ledger.recent.ms) / 1000;
+  const isLow = (): boolean => recentCount(at) < (tolerated * habit.lowRate * at.kept * host.ledger.recent.ms) / 1000;
+  const stays = earlier?.basis !== undefined && isLow();
+  // The count since the change includes the time that it was away.
+  if (earlier?.wasAway && !isLow()) return { state: "delivered" };
   if (count >= least || least < MIN_ITEMS || !mayFall || !(earlier?.basis === undefined ? isDue : stays))
     return { state: "delivered" };
   if (hasMoved(at, habit.rate * at.kept)) return { state: "moved" };

@@ -16,6 +16,7 @@ const detailsOf = (own: readonly ServiceResult[]): Details => ({
   },
   rateBefore: sumOf(own, (it) => it.before ?? 0),
   ...(own.some((it) => it.mayHaveLeft) && { because: "shifted" }),
+  ...(own.some((it) => it.goneMs !== undefined) && { because: "vanished" }),
 });
 
 export const lostServices =
