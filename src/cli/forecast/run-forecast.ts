@@ -117,9 +117,7 @@ async function forecastFleet(job: Running, before: Fleet | undefined, after: Fle
     notes,
   });
   if (before === undefined)
-    return without([
-      { code: "new_fleet", message: "The earlier commit does not have the fleet, so no sample was compared." },
-    ]);
+    return without([{ code: "new_fleet", message: "No sample was compared: the earlier commit lacks the fleet." }]);
   const pairs = configPairs(job.verdicts, { before, after });
   const key = configurationKey(job.verdicts.after.objects, after, sha256);
   const isSameKey = key === configurationKey(job.verdicts.before.objects, before, sha256);

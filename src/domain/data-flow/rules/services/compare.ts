@@ -40,9 +40,8 @@ export type KnownServices = {
 export function compareServices(
   host: HostScene,
   others: readonly ComparisonSamples[],
-  known: KnownServices,
+  { isProved = () => false, moved = [], pool }: KnownServices,
 ): ServiceResult[] | undefined {
-  const { isProved = () => false, moved = [], pool } = known;
   const [{ baseline, check, ledger, policy }, now] = [host, host.ledger.sum?.services];
   const past = baseline.services;
   if (now === undefined || hasLostCounts(ledger)) return withoutCounts(host);
@@ -73,32 +72,31 @@ export function compareServices(
         : count > 0
           ? evaluateAmount(count, at)
           : evaluateSilence(withYoungHabit(at, moved.includes(key)));
-      const rates = { before: habit.rate, after: rateOf(count, ledger.total.ms) };
       return {
         ...id,
-        ...rates,
+        before: habit.rate,
+        after: rateOf(count, ledger.total.ms),
         ...verdict,
-        ...(sendsLess(count, at) && { isLess: true }),
-        ...((outlet.isShifted || at.earlier?.wasAway) && { isShifted: true }),
-        ...((verdict.state === "moved" || at.earlier?.wasAway) && { wasAway: true }),
-        ...(mayHaveLeft(verdict, at) && { mayHaveLeft: true }),
+        ...marksOf(count, verdict, at),
       };
     }),
   );
+  const before = past === undefined ? null : 0;
   const added = now.groups.flatMap(({ signal, counts }) =>
     counts.map(({ name, count }): ServiceResult => {
-      return {
-        signal,
-        name,
-        state: "delivered",
-        before: past === undefined ? null : 0,
-        after: rateOf(count, ledger.total.ms),
-      };
+      return { signal, name, state: "delivered", before, after: rateOf(count, ledger.total.ms) };
     }),
   );
   const all = [...vanishedServices(host, outlets, others, { isProved, moved, pool }), ...compared];
   return oneEach([...all.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
 }
+
+const marksOf = (count: number, verdict: Verdict, at: Case): Partial<ServiceResult> => ({
+  ...(sendsLess(count, at) && { isLess: true }),
+  ...((at.outlet.isShifted || at.earlier?.wasAway) && { isShifted: true }),
+  ...((verdict.state === "moved" || at.earlier?.wasAway) && { wasAway: true }),
+  ...(mayHaveLeft(verdict, at) && { mayHaveLeft: true }),
+});
 
 /** Items that are not due yet, wait in a batch, or no longer come to this host are not missing. */
 function sendsLess(count: number, { habit, outlet, host }: Case): boolean {
