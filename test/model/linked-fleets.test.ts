@@ -5,6 +5,7 @@ import { mentioning } from "../support/mentioning.ts";
 import { MERGED_POINTS } from "../../src/domain/data-flow/complaints.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { readFlowMap } from "../../src/store/flow-graph/read-map.ts";
+import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { must } from "./support/examples.ts";
 import { EDGE, objectsOf, withChange, type Fleet, type Policy } from "./support/repository.ts";
@@ -130,6 +131,31 @@ describe("a fleet that sends to another", () => {
     const { api } = await readViews(database.pool, must(world.newest), world.clock.tick());
     expect(api.services?.message.includes("Every service")).toBe(state === "succeeded");
   });
+
+  test.each([
+    ["h3:4317", 400, ["edge"]],
+    ["h3:4317", 401, ["other-team", "edge"]],
+    ["gateway.example:4317", 400, ["other-team", "edge"]],
+  ])(
+    "at %s takes over the other's entry for a %i only if its data may be the cause",
+    async (endpoint, status, fleets) => {
+      await link({ otlp_grpc: { endpoint } }, OTLP, () => ({}));
+      must(world.hosts[2]).reports = () => {
+        const report = flow(OTLP, BACKEND, { failed: changed() > 0 ? 3_000 : 0 });
+        const error = changed() > 0 ? { error: `HTTP Status Code ${status}` } : {};
+        return { ...report, exporters: must(report.exporters).map((it) => ({ ...it, ...error })) };
+      };
+      await change({ policy: { ...POLICY, dataFlow: {} } });
+      await pass(5);
+      const { problems } = await readFleetProblems(database.pool, null, world.clock.tick());
+      expect(
+        problems
+          .map((it) => it.fleets.join())
+          .toSorted()
+          .toReversed(),
+      ).toEqual(fleets);
+    },
+  );
 
   test("is held until the host at its endpoint delivers again, however long that takes", async () => {
     let failed = 1_500;

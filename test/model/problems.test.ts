@@ -261,6 +261,22 @@ test("an exporter keeps its cause through a report without the error", async () 
   expect(await problems()).toMatchObject([{ headline: mentioning("401") }]);
 });
 
+test("an outage that has ended lends a new one neither its start nor its error", async () => {
+  await start();
+  await run(() => REJECTED, 2);
+  const [first] = await problems();
+  for (const report of [WELL, sending(0)]) {
+    for (const host of world.hosts) host.reports = () => report;
+    await world.wait(1);
+  }
+  const [second] = await problems();
+  expect([second?.kind, second?.since === first?.since, second?.headline.includes("401")]).toEqual([
+    "export_failing",
+    false,
+    false,
+  ]);
+});
+
 test("an outage that began before a change, and the hold for the missing evidence, are one problem", async () => {
   world = await World.create(database, { hosts: 1, hasFlow: true });
   await world.commit({ batch: 100 });
@@ -498,6 +514,15 @@ test("fleets that fail at one destination without an error are one problem, whic
     { fleets: ["other"] },
   ]);
   expect(JSON.stringify(all)).not.toContain("hunter2");
+});
+
+test("another protocol's error at the same address is a problem of its own", async () => {
+  const failing = await startFleets([
+    ["edge", "otlp_http", "https://a.example:4318"],
+    ["shop", "otlp_grpc", "a.example:4318"],
+  ]);
+  await run((host) => failing(host, host.name === "h1" ? ERROR : "http2: frame too large"), 2);
+  expect((await problems()).map(({ fleets }) => fleets.join()).toSorted()).toEqual(["edge", "shop"]);
 });
 
 test("an approval is not advised while every updated host is offline", async () => {

@@ -24,6 +24,8 @@ export type Trouble = {
 };
 
 export const MAX_TROUBLES = 24;
+/** Short reports can fall between two scrapes or two retries. */
+export const LINGERS_MS = { failure: 30_000, complaint: 75_000 };
 /** A receiver that has accepted nothing since its start is in no report. */
 const FILES: Site = { kind: "receiver", signal: "logs", id: null };
 

@@ -1,15 +1,16 @@
 /** Joins what hosts, incidents and rollouts show, so that each cause has one entry. */
 import type { TracedLoss } from "../data-flow/delivery/incident.ts";
 import { incidentAdvice, lossesText } from "../data-flow/describe/delivery.ts";
+import { causeOfError, mayBeOfData } from "../data-flow/describe/error-causes.ts";
 import type { Finding } from "../data-flow/finding.ts";
-import { isStop } from "../data-flow/gate/flow-check.ts";
+import { isStop, type GateFinding } from "../data-flow/gate/flow-check.ts";
 import { capitalize, listText, plural } from "../plural.ts";
 import { HELD_STATES } from "../rollout/phases.ts";
 import { withSenders } from "./join-senders.ts";
 import { entryOf, type Entry, type Sizes } from "./of-hosts.ts";
 import { problemOfRollout } from "./of-rollout.ts";
 import { advice, BARE, control, worstFirst, type Problem, type SymptomKind } from "./problem.ts";
-import { isObservedHarm, isOfProcessor, type StoppedRollout } from "./stopped-rollout.ts";
+import { awaitsOutage, isObservedHarm, isOfProcessor, type StoppedRollout } from "./stopped-rollout.ts";
 import { groupSymptoms, type Symptom } from "./symptoms.ts";
 
 /** `rollout`: the one with which the loss began, if it can be rolled back. */
@@ -27,7 +28,9 @@ export function problemsOfFleets({ symptoms, rollouts, incidents, sizes }: Fleet
     rollouts.flatMap((it) => (["paused", ...HELD_STATES].includes(it.control.state) ? it.fleet : [])),
   );
   // A fleet that follows a stopped one has no problem of its own.
-  for (const it of rollouts.filter(({ awaitedLeader }) => !stopped.has(awaitedLeader)))
+  const own = rollouts.filter(({ awaitedLeader }) => !stopped.has(awaitedLeader));
+  // An outage's entry keeps all its hosts, so other rollouts take theirs first.
+  for (const it of own.toSorted((a, b) => Number(awaitsOutage(a)) - Number(awaitsOutage(b))))
     entries = withRollout(entries, it, sizes);
   const unexplained = incidents.flatMap((it) => addIncident(entries, it));
   return [...withSenders(entries, sizes).map(withWaitingRollout), ...unexplained].toSorted(worstFirst);
@@ -64,6 +67,17 @@ function isAtSiteOf({ site, details }: Finding, { trouble }: Symptom): boolean {
   return (isSame && site.kind === trouble.site.kind) || details?.processor?.id === trouble.site.id;
 }
 
+/** Any other trouble of the next fleet keeps its own entry, and so does that behind a presumed link. */
+const isDownstreamOf = (finding: GateFinding, { trouble }: Symptom): boolean =>
+  finding.rule === "next_fleet_fails" &&
+  isStop(finding) &&
+  finding.details?.isAssumed !== true &&
+  trouble !== undefined &&
+  (trouble.site.signal ?? finding.site.signal) === finding.site.signal &&
+  (trouble.site.kind === "receiver"
+    ? causeOfError(trouble.site, trouble.error ?? "") === undefined
+    : mayBeOfData(trouble.error ?? ""));
+
 function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: Sizes): Entry[] {
   const problem = problemOfRollout(rollout);
   const hosts = new Set(problem.hosts.map(({ uid }) => uid));
@@ -83,9 +97,7 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
       it === outage ? { ...it, problem: { ...it.problem, rollout: problem.rollout, evidence } } : it,
     );
   }
-  const next = new Set(
-    findings.some((it) => it.rule === "next_fleet_fails" && isStop(it)) ? checks.flatMap((it) => it.next) : [],
-  );
+  const next = new Set(checks.flatMap((it) => it.next));
   const troubled = new Set(rollout.hosts.map(({ uid }) => uid));
   const reverted = new Set(rollout.hosts.flatMap((it) => (it.isReverted ? it.uid : [])));
   const hasUnobserved = isObservedHarm(rollout) && rollout.control.updated > hosts.size;
@@ -98,7 +110,7 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
       return rollout.control.state === "failed" || rollout.control.holds.no_evidence?.lacks === "update";
     if (it.kind.startsWith("update_") && problem.kind === "held" && troubled.has(it.host.uid)) return true;
     if (hasUnobserved && it.host.fleet === rollout.fleet && isAtSite(it)) return true;
-    if (!hosts.has(it.host.uid)) return next.has(it.host.uid) && it.trouble !== undefined;
+    if (!hosts.has(it.host.uid)) return next.has(it.host.uid) && findings.some((one) => isDownstreamOf(one, it));
     // Trouble that outlasts a revert has another cause.
     if (reverted.has(it.host.uid))
       return it.kind.startsWith("update_") || (isAtSite(it) && (it.trouble?.atMs ?? 0) <= rollout.sinceMs);
@@ -117,7 +129,9 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
     );
   });
   if (isObservedHarm(rollout))
-    problem.hosts.push(...new Set(symptoms.flatMap(({ host }) => (hosts.has(host.uid) ? [] : host))));
+    problem.hosts.push(
+      ...new Set(symptoms.flatMap(({ host }) => (hosts.has(host.uid) || host.fleet !== rollout.fleet ? [] : host))),
+    );
   return [...others, { problem: sparingQueues(problem, others), symptoms }];
 }
 

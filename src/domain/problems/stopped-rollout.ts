@@ -41,6 +41,9 @@ export type StoppedRollout = RolloutRef &
 /** Its `hosts` show harm that no gate has stopped. */
 export const isObservedHarm = ({ flow }: Pick<Signs, "flow">): boolean => flow === "harmful" || flow === "tolerated";
 
+export const awaitsOutage = ({ control, failedBefore = [] }: StoppedRollout): boolean =>
+  control.holds.data_flow?.flow === "outage" || failedBefore.length > 0;
+
 /** The check is headlined with a processor's drop. An exporter that fails too is then a second cause. */
 export function isOfProcessor({ findings = [] }: NonNullable<TroubledHost["check"]>): boolean {
   const first = findings.find((it) => isStop(it) && !isServiceLoss(it));

@@ -1,9 +1,10 @@
 /** What is wrong on each host, without what only follows from something else on that host. */
 import { isCrashLoop, type TrackedRestarts } from "../agents/collector-restarts.ts";
+import { typeOf } from "../collector/id.ts";
 import { causeOfError } from "../data-flow/describe/error-causes.ts";
 import type { Part } from "../flow-graph/structure.ts";
 import { FLOW_TIMING } from "../data-flow/summary.ts";
-import type { Trouble } from "../data-flow/troubles.ts";
+import { LINGERS_MS, type Trouble } from "../data-flow/troubles.ts";
 import { isTargetCode, textOfCode } from "../explain/explain-advice.ts";
 import { refusalText, type Refusal } from "../explain/explain-outage.ts";
 import type { Host, SymptomKind } from "./problem.ts";
@@ -57,9 +58,6 @@ export function symptomsOf(host: HostFacts, nowMs: number): Symptom[] {
   if (host.refusal !== null) return [{ ...at, kind: "host_refused", note: refusalText(host.refusal, null) }];
   return host.isStarting && nowMs - host.offlineMs < FLOW_TIMING.restEveryMs ? [] : [{ ...at, kind: "host_offline" }];
 }
-
-/** Short reports can fall between two scrapes or two retries. */
-const LINGERS_MS = { failure: 30_000, complaint: 75_000 };
 
 /** A receiver may poll its files rarely. */
 const UNREAD_MS = 110_000;
@@ -146,6 +144,8 @@ export function exportersOf(all: readonly Symptom[]): (it: Symptom) => Part | un
   return (it) => it.exporter ?? read.get(it.cause);
 }
 
+const typeIn = ({ trouble }: Symptom): string => typeOf(trouble?.site.id ?? "");
+
 /** One error of one destination is one cause in all fleets. A host that reports no error counts with one that does. */
 function groupFailures(all: readonly Symptom[]): Map<string, Symptom[]> {
   const exporterOf = exportersOf(all);
@@ -162,8 +162,13 @@ function groupFailures(all: readonly Symptom[]): Map<string, Symptom[]> {
   };
   const groups = new Map<string, Symptom[]>();
   for (const own of Map.groupBy(all, placeOf).values()) {
-    const usual = own.map(errorOf).find(Boolean);
-    for (const same of Map.groupBy(own, (it) => errorOf(it) ?? usual).values()) {
+    const usual = own.find(errorOf);
+    // Another type of exporter, with an error of its own, speaks another protocol.
+    const isApart = (it: Symptom): boolean => Boolean(it.trouble?.error) && typeIn(it) !== typeIn(usual ?? it);
+    for (const same of Map.groupBy(
+      own,
+      (it) => errorOf(it) ?? (usual && !isApart(it) ? errorOf(usual) : ""),
+    ).values()) {
       // An endpoint can be secret, so it is no part of the ID.
       const id = `export_failing ${same.map(({ cause }) => cause).toSorted()[0]}`;
       groups.set(groups.has(id) ? `${id} ${groups.size}` : id, same);

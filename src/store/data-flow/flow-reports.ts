@@ -23,7 +23,7 @@ import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
 import { packed, unpacked } from "../packed-array.ts";
 import { findHostsWithStorage, recordQueueLoss } from "./queue-losses.ts";
-import { MAX_TROUBLES, troublesIn } from "../../domain/data-flow/troubles.ts";
+import { LINGERS_MS, MAX_TROUBLES, troublesIn } from "../../domain/data-flow/troubles.ts";
 
 export type ReceivedFlow = { host: string; atMs: number; report: StorableReport };
 
@@ -94,11 +94,12 @@ const RECEIVING = `received_at = coalesce(excluded.received_at, h.received_at),
   pause_ms = case when excluded.received_at is null then h.pause_ms else greatest(${ENDED_PAUSE}, ${FADED_PAUSE}) end,
   silence = case when excluded.received_at is null then h.silence end`;
 
-/** A trouble keeps its start while it recurs, also across an outage of the server. One that a new run of the collector lacks has ended. */
+/** A trouble keeps its start while it recurs, also across an outage of the server. It has ended once the host delivers without it, or a new run of the collector lacks it. */
 const TROUBLES = `troubles = case when h.troubles is null then excluded.troubles else (select jsonb_object_agg(key, value)
   from (select key, coalesce(o.value || (n.value - 'sinceMs'), n.value, o.value) as value
           from jsonb_each(excluded.troubles) n full join (select * from jsonb_each(h.troubles)
-            where (value->'atMs')::float8 > ${msOf("h.at")} - ${FLOW_TIMING.staleAfterMs}) o using (key)
+            where (value->'atMs')::float8 > ${msOf("h.at")} - case when h.delivery = 'delivering' and value->>'is' <> 'complaint'
+              then ${LINGERS_MS.failure} else ${FLOW_TIMING.staleAfterMs} end) o using (key)
          where n.value is not null or (o.value->'atMs')::float8 >= ${latestStart("h.host")}
          order by n.value is null limit ${MAX_TROUBLES}) x) end`;
 

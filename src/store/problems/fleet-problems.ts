@@ -3,7 +3,7 @@ import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { problemsOfFleets } from "../../domain/problems/list.ts";
 import type { Problem } from "../../domain/problems/problem.ts";
-import type { StoppedRollout } from "../../domain/problems/stopped-rollout.ts";
+import { awaitsOutage, type StoppedRollout } from "../../domain/problems/stopped-rollout.ts";
 import type { Sizes } from "../../domain/problems/of-hosts.ts";
 import type { Db, Pool } from "../database.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
@@ -62,8 +62,7 @@ async function readIncidents(db: Db, visible: FleetLimit): Promise<OpenIncident[
 export async function readRolloutProblems(db: Db, it: StoppedRollout, now: Date): Promise<Problem[]> {
   const rollouts = (await needsUser(db, it)) ? [it] : [];
   const incidents = await readIncidents(db, [it.fleet]);
-  const isOutage = it.control.holds.data_flow?.flow === "outage" || (it.failedBefore?.length ?? 0) > 0;
-  const isWide = isOutage || incidents.some(({ rollout }) => rollout === it.n);
+  const isWide = awaitsOutage(it) || incidents.some(({ rollout }) => rollout === it.n);
   const symptoms = await readSymptoms(db, [it.fleet], now, isWide ? undefined : it.hosts.map(({ uid }) => uid));
   const sizes = totalsOf(isWide ? await readFleetSizes(db, [it.fleet], now) : []);
   return problemsOfFleets({ symptoms, rollouts, incidents, sizes }).filter(({ rollout }) => rollout?.n === it.n);

@@ -19,9 +19,11 @@ export const OBSERVATION = {
 /** `open`: no result yet. `harmful`: the gate would stop the change. `tolerated`: likewise, but it may well be intended. */
 export type Verdict = "open" | "harmful" | "tolerated";
 
+/** Without a gate, a link that is only presumed blames no change. */
 const isHarm = (it: GateFinding): boolean =>
   isStop(it) &&
   it.details?.because !== "senders_left" &&
+  it.details?.isAssumed !== true &&
   (isTrouble(it) ? it.result !== "grown" : it.rule === "silent");
 
 /** No rollback repairs the backend of an exporter whose path is as it was. */

@@ -55,6 +55,11 @@ const statusIn = (error: string): string =>
 export const isAnswerOfBackend = (error: string): boolean =>
   /^(?:4(?!08|29)\d\d|Unauthenticated|PermissionDenied|Unimplemented|InvalidArgument)$/.test(statusIn(error));
 
+/** An unknown error may be, but a rejected token or an unreachable backend is not, the effect of what was sent. */
+export const mayBeOfData = (error: string): boolean =>
+  /^(?:4(?!0[1345])\d\d|500|InvalidArgument|ResourceExhausted)$/.test(statusIn(error)) ||
+  causeOfError({ kind: "exporter", id: null }, error) === undefined;
+
 export const causeOfLimiter = (id: string): ErrorCause => ({
   headline: `Processor ${id} refuses data, because the collector is at its memory limit`,
   remedy: "Raise the processor's limit in Git if the host has the memory, or spread the load over more hosts",

@@ -120,8 +120,14 @@ function complaintText(it: Details["complaint"]): string {
 }
 
 /** The finding without its rates and circumstances. */
-export const mainClause = (finding: Finding): string =>
-  finding.details?.text ?? SENTENCES[finding.rule]({ ...partsOf(finding, ""), sent: "", before: "" });
+export const mainClause = (finding: Finding, signals: readonly string[] = []): string =>
+  finding.details?.text ??
+  SENTENCES[finding.rule]({
+    ...partsOf(finding, ""),
+    sent: "",
+    before: "",
+    ...(signals.length > 1 && { signal: listText(signals) }),
+  });
 
 export function describeFinding(finding: Finding, address?: string): string {
   const it = partsOf(finding, address === undefined ? "" : ` to ${address}`);
@@ -143,7 +149,7 @@ export function describeFinding(finding: Finding, address?: string): string {
 }
 
 /** The signals that the component of `first` has stopped. */
-const signalsOf = (first: GateFinding, all: readonly GateFinding[]): string[] =>
+export const signalsOf = (first: GateFinding, all: readonly GateFinding[]): string[] =>
   SIGNALS.filter(
     (signal) =>
       signal === first.site.signal ||

@@ -3,12 +3,13 @@ import { capitalize } from "../../plural.ts";
 import { isServiceLoss, isTrouble, mayBeBurst, type Finding } from "../finding.ts";
 import { isStop, type GateFinding } from "../gate/flow-check.ts";
 import { findInReport } from "../rules/reports.ts";
+import { isError } from "../rules/table.ts";
 import type { FlowSample } from "../summary.ts";
 import { refusingLimiter } from "../troubles.ts";
 import { causeOfError, causeOfLimiter } from "./error-causes.ts";
-import { mainClause, shareText } from "./findings.ts";
+import { mainClause, shareText, signalsOf } from "./findings.ts";
 
-export function headlineOf(it: Finding): string {
+export function headlineOf(it: Finding, signals?: readonly string[]): string {
   const { site, rule, details = {} } = it;
   const known = causeOfError(site, details.error);
   if (known !== undefined) return known.headline;
@@ -18,7 +19,7 @@ export function headlineOf(it: Finding): string {
     return `The change removes the ${details.removed} that delivered ${site.signal} to ${site.id}`;
   if (rule === "blind_exporter") return `The counters of exporter ${site.id} cannot show whether the change delivers`;
   if (details.because === "senders_left") return `The senders of ${site.signal} have not reconnected since the restart`;
-  const text = mainClause(it);
+  const text = mainClause(it, signals);
   if (rule === "service_silent") return `${details.services?.count === 1 ? "Service" : "Services"} ${text}`;
   return capitalize(site.id !== null && text.startsWith(`${site.id} `) ? `${site.kind} ${text}` : text);
 }
@@ -45,7 +46,7 @@ export function headlineAmong(first: GateFinding, all: readonly GateFinding[], s
   if (limiter) return causeOfLimiter(limiter).headline;
   const service =
     first.isTotal && !isServiceLoss(first) ? undefined : all.find((it) => isServiceLoss(it) && isStop(it));
-  if (service === undefined) return headlineOf(cause);
+  if (service === undefined) return headlineOf(cause, isError(cause.rule) ? signalsOf(cause, all) : []);
   if (isEffect(cause)) return headlineOf(service);
   return `${headlineOf(service)}, and ${headlineOf(cause).replace(/^./, (it) => it.toLowerCase())}`;
 }
