@@ -150,7 +150,7 @@ describe("a fleet that sends to another", () => {
       const { problems } = await readFleetProblems(database.pool, null, world.clock.tick());
       expect(
         problems
-          .map((it) => it.fleets.join())
+          .flatMap((it) => it.fleets)
           .toSorted()
           .toReversed(),
       ).toEqual(fleets);

@@ -300,6 +300,9 @@ test.each([
   expect(await world.control("resume")).toMatchObject(REFUSED);
   carrier = "back to h2";
   await pass();
+  expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
+  await accept("resume", { acceptLoss: [AUDIT] });
+  await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["waiting_approval", []]);
 });
 

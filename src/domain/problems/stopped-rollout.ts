@@ -62,14 +62,14 @@ const HARMLESS = [
 ];
 
 /** A rollback neither brings back senders that have moved, nor makes an exporter's counters prove more. */
-const speaksAgainst = ({ state, check, offlineMs }: TroubledHost): boolean =>
-  state === "unconfirmed" &&
-  check !== null &&
-  offlineMs === null &&
-  (check.findings
-    ?.filter(isStop)
-    .some((it) => it.rule !== "blind_exporter" && it.details?.because !== "senders_left") ??
-    true);
+function speaksAgainst({ state, check, offlineMs }: TroubledHost): boolean {
+  if (state !== "unconfirmed" || check === null || offlineMs !== null) return false;
+  const stops = check.findings?.filter(isStop);
+  const others = stops?.filter((it) => it.details?.because !== "senders_left");
+  // The senders that have stayed can have larger items, or smaller batches.
+  const hasLeft = others?.length !== stops?.length;
+  return others?.some((it) => it.rule !== "blind_exporter" && !(hasLeft && it.result === "grown")) ?? true;
+}
 
 export function signsOf({
   failures,

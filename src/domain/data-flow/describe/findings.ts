@@ -86,7 +86,7 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
   service_silent: (it) =>
     it.because === "vanished"
-      ? `${it.names} ${it.has} stopped sending ${it.signal} during this change${it.before}`
+      ? `${it.names} stopped sending ${it.signal} during this change${it.before}`
       : `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""}${it.because === "shifted" ? " through this host" : ""} since this change${it.before}`,
   service_unnamed: (it) =>
     `no ${it.signal} have had the name of ${it.names} since this change, and ${it.evidence === "count" ? "unnamed" : "unnamed or newly named"} ${it.signal} have appeared instead`,
@@ -142,7 +142,7 @@ export function describeFinding(finding: Finding, address?: string): string {
     it.because === "shifted" && "other hosts get more of it, so a sender may have moved",
     it.because === "vanished" &&
       it.rule === "service_silent" &&
-      "a sender may have moved to a changed host that drops its data",
+      "a sender may have moved to a changed host that drops its data, and no changed host has delivered it",
     it.compared,
   ];
   return clauses.filter(Boolean).join("; ");

@@ -3,6 +3,7 @@ import { staggers } from "../components.ts";
 import type { Caveat, Poll } from "../finding.ts";
 import { FEWEST_ITEMS, MIN_ITEMS } from "../gate/baseline.ts";
 import { FIRM_BASELINE_MS } from "../gate/choose-baseline.ts";
+import type { GateFinding } from "../gate/flow-check.ts";
 import { allowanceAt, allowanceFor, maxStepOf } from "../gate/flow-policy.ts";
 import { LONGEST_WAIT_MS, MAX_COMPARISON_HOSTS, rateWindowMs, STEP_WINDOW_MS } from "../gate/timing.ts";
 import { acceptedBy, covers, fileRecords, PERIODS, sumOf, type Totals } from "../ledger.ts";
@@ -83,6 +84,9 @@ function blameSenders(source: Source, seen: Observed & Notes, poll: Poll, host: 
   // A load balancer also moves the load away from a broken receiver, until no host is left.
   if (poll.gainedRate > 0 && poll.gainedRate >= (source.of.rate * host.policy.maxRateDrop) / 2)
     return isChanged || countOf(source, seen.latest) === 0 ? "moved" : "partly_moved";
+  // A move stays a move when the hosts that have shown it stop reporting.
+  const isMoved = (it: GateFinding): boolean => it.site.signal === source.of.signal && it.caveat === "moved";
+  if (check.findings?.some(isMoved) === true) return "moved";
   // Senders come and go, and start late after a reboot.
   const hasRestarted = ledger.samples.slice(-1).some((it) => collectorStartMs(it) > host.changedMs);
   if (check.isLate === true || (hasRestarted && check.state !== "checking")) return "uncertain";

@@ -3,10 +3,11 @@
  * cover the same time, and none of these hosts restarted in it. Stored as JSON.
  */
 import { MIN_ITEMS } from "../gate/baseline.ts";
-import { sumOf } from "../ledger.ts";
+import { sumOf, totalsOf } from "../ledger.ts";
 import { findInReport } from "../rules/reports.ts";
 import { collectorStartMs, FLOW_TIMING, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
 import { rateOf, servicesBaseline } from "./baseline.ts";
+import { countedShare } from "./coverage.ts";
 import { addServices } from "./counts.ts";
 import { serviceKey } from "./result.ts";
 import { hasShifted } from "./shift.ts";
@@ -53,14 +54,18 @@ function ratesOf(samples: readonly FlowSample[], ms: number): Rate[] {
       services.map(({ name, pauseMs }) => [serviceKey({ signal, name }), pauseMs] as const),
     ),
   );
-  return (addServices(samples.map((it) => it.services))?.groups ?? []).flatMap(({ signal, exporters, counts }) =>
+  const [groups = [], totals] = [addServices(samples.map((it) => it.services))?.groups, totalsOf(samples)];
+  const shares = new Map(
+    groups.map((it) => [it, it.exporters.map((id) => countedShare(totals, groups, it.signal, [id]))]),
+  );
+  return [...shares].flatMap(([{ signal, exporters, counts }, counted]) =>
     counts.flatMap(({ name, count }) => {
       const key = serviceKey({ signal, name });
-      return exporters.map((exporter) => ({
+      return exporters.map((exporter, at) => ({
         key,
         signal,
         exporter,
-        rate: rateOf(count, ms),
+        rate: rateOf(count / (counted[at] ?? 1), ms),
         pauseMs: pauses.get(key) ?? null,
       }));
     }),

@@ -204,6 +204,12 @@ test.each<[string, Traffic, Options, string]>([
   ["began lately, and is dropped", since(7, { shop, dropped: 30 }), {}, "unconfirmed silent silence"],
   ["had only just begun", since(1, THINNED), TOTAL, "passed unknown"],
   ["had only just moved here, and is gone", since(1, { shop }), { hasMoved: true }, "unconfirmed silent silence"],
+  [
+    "had moved here, has paused since, and is gone",
+    (ms) => (ms > -3 * MINUTE && ms < -MINUTE ? { shop } : since(4, THINNED)(ms)),
+    { ...TOTAL, hasMoved: true },
+    "unconfirmed silent silence",
+  ],
   ["had stopped before", (ms) => (ms < -2 * MINUTE ? USUAL : { shop }), {}, "passed unknown"],
   ["is replaced just after the change", (ms) => (ms > TICK_MS ? { shop, next: 30 } : USUAL), {}, "passed delivered"],
   ["is rare", every(40), {}, "passed unknown"],
@@ -327,6 +333,18 @@ test("a service that has moved away is delivered as soon as it returns", () => {
   const traffic: Traffic = (ms) => (ms <= 0 ? LOCAL : isAway(ms) ? THINNED : { ...THINNED, audit: 180 });
   const other: Traffic = (ms) => (isAway(ms) ? LOCAL : { shop });
   expect(outcome(traffic, { ...TOTAL, other, minutes: 13 })).toBe("passed delivered");
+});
+
+test("missing counts are no lower rate", () => {
+  const counts = Object.entries(USUAL).map(([name, count]) => ({ name, count: count / 3, pauseMs: 0 }));
+  const services = { attributes: [], groups: [{ signal, exporters: ["otlp_http"], counts, unnamed: 0, rest: 0 }] };
+  const audit = checkOf(then(USUAL), { after: { services } }).services?.find(({ name }) => name === "audit");
+  expect([audit?.state, audit?.after, audit?.isLess]).toEqual(["delivered", 2, undefined]);
+});
+
+test("senders that have moved cause no revert when their new host stops reporting", () => {
+  const other: Traffic = (ms) => (ms > 2.5 * MINUTE ? { unreported: 1 } : { shop: (ms > 0 ? 2 : 1) * shop });
+  expect(checkOf(then({}, { shop }), { other, minutes: 9 }).state).toBe("unconfirmed");
 });
 
 test("a loss that may be a move is stated only for its host", () => {

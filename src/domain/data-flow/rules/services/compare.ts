@@ -75,7 +75,7 @@ export function compareServices(
       return {
         ...id,
         before: habit.rate,
-        after: rateOf(count, ledger.total.ms),
+        after: rateOf(count / outlet.counted, ledger.total.ms),
         ...verdict,
         ...marksOf(count, verdict, at),
       };
@@ -101,7 +101,11 @@ const marksOf = (count: number, verdict: Verdict, at: Case): Partial<ServiceResu
 /** Items that are not due yet, wait in a batch, or no longer come to this host are not missing. */
 function sendsLess(count: number, { habit, outlet, host }: Case): boolean {
   const due = (habit.rate * (host.ledger.total.ms - outlet.lagMs - (habit.pauseMs ?? Infinity))) / 1000;
-  return due >= MIN_ITEMS && count < 0.9 * due * Math.min(1, outlet.intake) && (outlet.mayCut || !outlet.isShifted);
+  return (
+    due >= MIN_ITEMS &&
+    count < 0.9 * due * outlet.counted * Math.min(1, outlet.intake) &&
+    (outlet.mayCut || !outlet.isShifted)
+  );
 }
 
 const mayHaveLeft = ({ basis, exporter }: Verdict, { habit, outlet, elsewhere }: Case): boolean =>
@@ -174,12 +178,18 @@ const renamedOf = ({ outlet, host, elsewhere }: Case): number =>
     host.change.editsNames === true || !elsewhere(outlet.before.signal, name).wasKnown ? count : 0,
   );
 
-/** A service that began lately may be a job that has ended. It is missed only where an edited filter may have taken it. */
+/**
+ * A service that began lately may be a job that has ended. It is missed only where an edited filter may have taken it. One
+ * that has moved was regular on its earlier host, whatever its short past here shows.
+ */
 function withYoungHabit(at: Case, hasMovedHere: boolean): Case {
-  const [{ habit, outlet, isProved }, { young }] = [at, at.habit];
+  const { habit, outlet, isProved } = at;
+  const moved =
+    hasMovedHere && habit.pauseMs === null ? { forMs: 0, rate: habit.peakRate, pauseMs: REGULAR_MS / 2 } : undefined;
+  const young = habit.young ?? moved;
   if (young === undefined || !outlet.selects || isProved) return at;
   const isMissed = hasMovedHere || (outlet.hasDrops && young.forMs > LEVEL_MS);
-  return isMissed ? { ...at, habit: { ...habit, rate: young.rate, pauseMs: young.pauseMs } } : at;
+  return isMissed ? { ...at, habit: { ...habit, young, rate: young.rate, pauseMs: young.pauseMs } } : at;
 }
 
 /** Where names come and go, a new one is no sign of a rename. */

@@ -7,6 +7,7 @@ import type { Scene } from "../scene.ts";
 import { SIGNALS, type Signal } from "../../summary.ts";
 import { lacksName, rateOf, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
 import { itemsIn, type ServiceCounts, type ServiceGroup } from "../../services/counts.ts";
+import { countedShare } from "../../services/coverage.ts";
 import { hasShifted } from "../../services/shift.ts";
 import { selectsServices } from "../../gate/service-streams.ts";
 
@@ -18,6 +19,8 @@ export type Outlet = {
   /** Items of each service since the change: at this exporter, and at each exporter of the signal. */
   counts: Counts;
   all: ReadonlyMap<string, Counts>;
+  /** See `countedShare`. */
+  counted: number;
   /** The share of its items that the exporter still gets, or is declared to get. */
   kept: number;
   /** The same per accepted item, so that it does not vary with the traffic. */
@@ -87,6 +90,7 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         before,
         ids: [id, ...ids],
         counts,
+        counted: countedShare(ledger.total, own, signal, ids),
         all: new Map(real.flatMap((it) => it.exporters.filter(isReal)).map((it) => [it, countsIn(at([it]))])),
         kept: Math.min(declared || 1, kept || 1),
         passed: Math.min(

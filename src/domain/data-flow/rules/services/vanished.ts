@@ -22,12 +22,21 @@ export function vanishedServices(
 ): ServiceResult[] {
   const earlier = new Map(host.check.services?.map((it) => [serviceKey(it), it]));
   const dropping = outlets.filter((it) => it.hasSenders && it.selects && it.hasDrops);
-  if (dropping.length === 0 || !(moved.length > 0 || canSendersMove(host))) return [];
-  return dropping.flatMap((outlet) =>
+  const isOpen = (it: ServiceResult): boolean =>
+    !isProved(serviceKey(it)) &&
+    outlets.every(
+      ({ before, all, ids }) =>
+        before.signal !== it.signal ||
+        (serviceDrop(host.policy, it, ids) < 1 && ![...all.values()].some((one) => one.has(it.name))),
+    );
+  // Its return on an unchanged host proves nothing: the sender may only have moved again.
+  const lost = [...earlier.values()].filter((it) => it.goneMs !== undefined && it.basis !== undefined && isOpen(it));
+  if (dropping.length === 0 || !(moved.length > 0 || canSendersMove(host))) return lost;
+  const found = dropping.flatMap((outlet) =>
     candidatesOf(outlet, others, earlier).flatMap((habit): ServiceResult | [] => {
       const id = { signal: outlet.before.signal, name: habit.name };
       const [key, drop] = [serviceKey(id), serviceDrop(host.policy, id, outlet.ids)];
-      const { goneMs = host.nowMs, basis, wasAway } = earlier.get(key) ?? {};
+      const { goneMs = host.nowMs, wasAway } = earlier.get(key) ?? {};
       const pauseMs = habit.pauseMs ?? Infinity;
       const isSeen = pool?.present?.has(key) === true || [...outlet.all.values()].some((it) => it.has(habit.name));
       if (isSeen || drop >= 1 || pauseMs > REGULAR_MS || isProved(key)) return [];
@@ -36,11 +45,12 @@ export function vanishedServices(
       const result = { ...id, before: habit.rate, after: 0, goneMs, ...(wasAway && { wasAway }) };
       const waitMs = quietMs({ habit, outlet, host, drop });
       if (pool?.present === undefined || waitMs === Infinity) return { ...result, state: "unknown" };
-      return basis === undefined && leastMs + host.nowMs - goneMs < waitMs
+      return leastMs + host.nowMs - goneMs < waitMs
         ? { ...result, state: "awaited" }
         : { ...result, state: "silent", basis: "silence", drop: 1 };
     }),
   );
+  return [...lost, ...found];
 }
 
 /** Behind a local proxy, only a move or a further connection shows it. */
