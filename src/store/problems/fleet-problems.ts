@@ -28,7 +28,7 @@ export async function readFleetProblems(
   return { sizes, problems: problemsOfFleets({ symptoms, rollouts, incidents, sizes: totalsOf(sizes) }) };
 }
 
-/** One after the other, so that many held rollouts take only one connection. */
+/** Two at a time, so that this process and PostgreSQL work side by side, and many held rollouts take few connections. */
 async function readStoppedRollouts(pool: Pool, visible: FleetLimit): Promise<StoppedRollout[]> {
   const blocking = (await readFleets(pool)).flatMap(({ name: fleet, held }) =>
     held?.n == null || !isWithin(visible, fleet) ? [] : { fleet, n: held.n },
@@ -40,8 +40,13 @@ async function readStoppedRollouts(pool: Pool, visible: FleetLimit): Promise<Sto
   const names = new Map(
     [...(await waitingRollouts(pool, visible)), ...blocking, ...harmful].map((it) => [`${it.fleet}/${it.n}`, it]),
   );
+  const [all, half] = [[...names.values()], Math.ceil(names.size / 2)];
+  return (await Promise.all([readInTurn(pool, all.slice(0, half)), readInTurn(pool, all.slice(half))])).flat();
+}
+
+async function readInTurn(pool: Pool, names: readonly RolloutName[]): Promise<StoppedRollout[]> {
   const stopped: StoppedRollout[] = [];
-  for (const { fleet, n } of names.values()) {
+  for (const { fleet, n } of names) {
     const it = await getRollout(pool, fleet, n);
     const read = it && (await readStopped(pool, it));
     if (read !== undefined && (await needsUser(pool, read))) stopped.push(read);
