@@ -9,6 +9,7 @@ import type { rolloutPage } from "../../../src/domain/api-schemas/rollout.ts";
 import { gitopsRoutes } from "../../../src/api/routes/gitops/gitops.ts";
 import { saveValidated } from "../../../src/store/gitops/gitops.ts";
 import { transaction } from "../../../src/store/database.ts";
+import { depotSilent } from "../../../src/store/depot/depots.ts";
 import { insertEverything } from "../../support/rows/api-data.ts";
 import { HOSTS } from "../../support/rows/api-rows.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -39,6 +40,9 @@ describe("the overview", () => {
     await pool.query("insert into replication_words (sha256, word, since) values ($1, 'lost', now())", [
       Buffer.alloc(32, 7),
     ]);
+    // A depot that has not been contacted yet is not unreachable.
+    expect((await read<z.output<typeof overview>>("/overview")).needsTotal).toBe(4);
+    await depotSilent(pool, "depot-1", "timeout");
     const it = await read<z.output<typeof overview>>("/overview");
     expect(it.needs.map(({ kind, subject }) => `${kind} ${subject}`)).toEqual([
       "artifact_lost otelcol-contrib 0.162.0 linux_amd64",
