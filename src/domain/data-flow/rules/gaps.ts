@@ -54,9 +54,10 @@ function outputOf(route: Route, inputs: readonly Stream[], { baseline, policy, l
   const [gapMs, lagMs] = [1000 / (before.sentRate * keptShare(route, policy)), route.delayMs + route.warmUpMs];
   const sources = inputs.filter((it) => of.isDerived || it.site.signal === of.signal);
   const pauseMs = Math.max(-Math.log(FALSE_ALARM) * gapMs, longestPauseMs(of.activeShare, baseline));
+  const hasLeft = sources.every((it) => it.items === 0) && sources.some((it) => it.details?.because === "senders_left");
   return {
     site: siteOfRoute(route),
-    details: { rateBefore: before.sentRate, because: sources.find((it) => it.items === 0)?.details?.because },
+    details: { rateBefore: before.sentRate, because: hasLeft ? "senders_left" : undefined },
     items: exportedOn(route, ledger.total).sent,
     quietMs: Math.max(policy.maxWaitMs, pauseMs, 2 * lagMs, ...sources.map((it) => it.quietMs)),
     isUsual: Math.max((FEWEST_ITEMS / 2) * gapMs, 2 * lagMs) <= LONGEST_WAIT_MS && sources.every((it) => it.isUsual),
