@@ -7,7 +7,7 @@ import { sumOf, totalsOf } from "../ledger.ts";
 import { findInReport } from "../rules/reports.ts";
 import { collectorStartMs, FLOW_TIMING, SIGNALS, type FlowSample, type Signal } from "../summary.ts";
 import { rateOf, servicesBaseline } from "./baseline.ts";
-import { countedShare } from "./coverage.ts";
+import { countedShare } from "../rules/services/counted-share.ts";
 import { addServices } from "./counts.ts";
 import { serviceKey } from "./result.ts";
 import { hasShifted } from "./shift.ts";

@@ -7,7 +7,7 @@ import type { Scene } from "../scene.ts";
 import { SIGNALS, type Signal } from "../../summary.ts";
 import { lacksName, rateOf, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
 import { itemsIn, type ServiceCounts, type ServiceGroup } from "../../services/counts.ts";
-import { countedShare } from "../../services/coverage.ts";
+import { countedShare } from "./counted-share.ts";
 import { hasShifted } from "../../services/shift.ts";
 import { selectsServices } from "../../gate/service-streams.ts";
 

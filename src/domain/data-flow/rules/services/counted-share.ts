@@ -1,7 +1,7 @@
 /** Counts are lost while the updater is down or slow, and arrive later than the collector's own counters. */
-import { exportedBy, sumOf, type Totals } from "../ledger.ts";
-import type { Signal } from "../summary.ts";
-import { itemsIn, type ServiceGroup } from "./counts.ts";
+import { exportedBy, sumOf, type Totals } from "../../ledger.ts";
+import type { Signal } from "../../summary.ts";
+import { itemsIn, type ServiceGroup } from "../../services/counts.ts";
 
 /**
  * The share of an exporter's items that its counts cover, so that missing counts do not read as a lower rate. A backlog
