@@ -61,7 +61,7 @@ describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () =
     // The file that only root may read has ten times as many lines. One second's lines may be on their way.
     test.expect(Math.abs(counted.lines - counted.records)).toBeLessThanOrEqual(60);
     const { rollout } = await fleet.rollOut({ config: files("/var/log/app/main.log"), policy: { dataFlow } });
-    test.expect(rollout).toMatchObject({
+    test.expect(rollout, JSON.stringify(await api(`/agents/${uid}/flow`))).toMatchObject({
       state: "paused",
       reason: mentioning("/var/log/app/audit.log"),
       hosts: { unconfirmed: 1 },

@@ -165,6 +165,25 @@ test.each<[string, Partial<Case> & Pick<Case, "after">, object]>([
     { ...LOST, says: expect.stringContaining("/audit.log") },
   ],
   [
+    "a small file is no longer read, where the records per line vary widely",
+    {
+      before: (lines, s) => reads(Math.abs(Math.floor(s / 60)) % 2 === 0 ? 1 : 0.2)(lines, s),
+      after: moving((s) => ({ droppedAgoMs: s * 1000 - 1 }), 1),
+    },
+    { ...LOST, says: expect.stringContaining("/audit.log"), allowances: [{ drop: 0.02 }] },
+  ],
+  [
+    "a small file is no longer read, and the lines were not counted before",
+    { before: (accepted) => ({ accepted }), after: moving((s) => ({ droppedAgoMs: s * 1000 - 1 }), 1) },
+    LOST,
+  ],
+  [
+    "a busy host leaves its count out of the reports, and the wave has no bake",
+    { traffic: () => 60, untilS: 200, after: (accepted) => ({ accepted }) },
+    { state: "checking" },
+  ],
+  ["the count never returns", { traffic: () => 60, after: (accepted) => ({ accepted }) }, PASSED],
+  [
     "the updater forgets a dropped file during a long hold",
     {
       untilS: 9_000,

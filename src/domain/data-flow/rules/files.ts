@@ -3,9 +3,9 @@ import type { Details, Site } from "../finding.ts";
 import { FEWEST_ITEMS, MIN_ITEMS, wasFailing } from "../gate/baseline.ts";
 import { allowanceFor, exactTolerance, maxStepOf, measuredDrop } from "../gate/flow-policy.ts";
 import { volumeWindowMs } from "../gate/timing.ts";
-import { covers, fileRecords, sumOf } from "../ledger.ts";
+import { covers, fileRecords, ratio, sumOf } from "../ledger.ts";
 import type { FileLines, MovedFiles } from "../offered.ts";
-import { lineCountOf, USUAL_LAG_MS, type LineCount } from "./line-count.ts";
+import { fileReceiversIn, isCountContinuous, lineCountOf, mayMissNewFiles, USUAL_LAG_MS, type LineCount } from "./line-count.ts";
 import { outright, type Gauge, type Measure, type Notes } from "./rule.ts";
 import type { Scene } from "./scene.ts";
 
@@ -24,10 +24,29 @@ type Account = LineCount & {
 
 const linesOf = (moved: readonly MovedFiles[]): number => sumOf(moved, (it) => it.lines);
 
-function accountOf(scene: Scene): Account | undefined {
+const NO_LINES: FileLines = { lines: 0, unsure: 0, forMs: 0, moved: [] };
+
+/** Shows which files are read, where the records per line vary too much for any other test. */
+function roughCountOf(scene: Scene): LineCount | undefined {
+  const [{ baseline, change, ledger }, ids] = [scene, fileReceiversIn(scene)?.ids];
+  const { files } = ledger.offered;
+  if (ids === undefined || (files ?? baseline.offered?.files) === undefined) return undefined;
+  return {
+    ids,
+    perLine: ratio(sumOf(ledger.total.samples, fileRecords), files?.lines ?? 0) || 1,
+    variation: Infinity,
+    lagMs: USUAL_LAG_MS,
+    isContinuous: isCountContinuous(scene),
+    mayMissFiles: mayMissNewFiles(baseline.offered, change),
+    rereads: false,
+    isComplete: false,
+  };
+}
+
+function accountOf(scene: Scene, count: LineCount | undefined): Account | undefined {
   const { baseline, change, ledger, isComparison } = scene;
-  const [count, { files }] = [lineCountOf(scene), ledger.offered];
-  if (count === undefined || files === undefined) return undefined;
+  const { files = NO_LINES } = ledger.offered;
+  if (count === undefined) return undefined;
   const pairs = change.inputs.filter((it) => count.ids.includes((it.before ?? it.after)?.id ?? ""));
   // A receiver stores its offsets under its name.
   const edited = pairs.find((it) => it.isChanged || it.before?.id !== it.after?.id);
@@ -49,10 +68,12 @@ function accountOf(scene: Scene): Account | undefined {
   };
 }
 
+type Test = (it: Account, scene: Scene) => Measure | undefined;
+
 const overFiles =
-  (measure: (it: Account, scene: Scene) => Measure | undefined, explain: (it: Account) => Notes = () => ({})) =>
+  (measure: Test, explain: (it: Account) => Notes = () => ({}), countOf: typeof roughCountOf = lineCountOf) =>
   (scene: Scene): Gauge[] => {
-    const [it, afterMs] = [accountOf(scene), scene.policy.windowMs];
+    const [it, afterMs] = [accountOf(scene, countOf(scene)), scene.policy.windowMs];
     return it ? [{ site: it.site, afterMs, measure: () => measure(it, scene), explain: () => explain(it) }] : [];
   };
 
@@ -72,14 +93,21 @@ function explainLoss(it: Account): Notes {
 }
 
 /** A file that is no longer read is a total loss, however small its share. */
-export const droppedFiles = overFiles((it, { change, policy }) => {
-  // If files come and go, the dropped ones may be complete, and their successors are lost.
-  const hasSuccessors = it.mayMissFiles && it.dropped.length > 0 && change.inputs.some((one) => one.selectsOtherwise);
-  const isDeclared = allowanceFor(policy, "rate", "logs", it.ids) > 0;
-  const isLost = !isDeclared && (linesOf(it.dropped) >= FEWEST_ITEMS || hasSuccessors);
-  const amounts = { offered: allLines(it), expected: it.perLine * allLines(it), measured: it.records };
-  return isLost || it.isContinuous ? outright(isLost, amounts) : undefined;
-}, explainLoss);
+export const droppedFiles = overFiles(
+  (it, { baseline, change, policy, ledger }) => {
+    // If files come and go, the dropped ones may be complete, and their successors are lost.
+    const hasSuccessors = it.mayMissFiles && it.dropped.length > 0 && change.inputs.some((one) => one.selectsOtherwise);
+    const isDeclared = allowanceFor(policy, "rate", "logs", it.ids) > 0;
+    const isLost = !isDeclared && (linesOf(it.dropped) >= FEWEST_ITEMS || hasSuccessors);
+    const amounts = { offered: allLines(it), expected: it.perLine * allLines(it), measured: it.records };
+    // A busy host may leave the count out of a report. The host must not pass on that one.
+    const isMissing = baseline.offered?.files !== undefined && ledger.samples.at(-1)?.offered?.files === undefined;
+    if (isMissing) return { ...amounts, limit: it.records + 1, underway: Infinity };
+    return isLost || it.isContinuous ? outright(isLost, amounts) : undefined;
+  },
+  explainLoss,
+  (scene) => lineCountOf(scene) ?? roughCountOf(scene),
+);
 
 export const lostLines = overFiles((it, { policy, ledger }) => {
   const allowed = allowanceFor(policy, "rate", "logs", it.ids);

@@ -14,7 +14,6 @@ export type LineCount = {
   /** How much the records per line vary with the data. Undefined if each line is one record. */
   variation: number | undefined;
   lagMs: number;
-  /** The updater has counted since before the change, and still knows the earlier files. */
   isContinuous: boolean;
   /** The changed collector may never open some new files, whose lines are then not counted. */
   mayMissFiles: boolean;
@@ -34,10 +33,10 @@ export const mayMissNewFiles = (offered: Baseline["offered"], { inputs, isComple
 
 export type Setting = { baseline: Baseline; change: FlowChange; policy: FlowPolicy; ledger: Ledger };
 
-export function lineCountOf({ baseline, change, policy, ledger }: Setting): LineCount | undefined {
-  const last = ledger.samples.at(-1);
-  const [before, now] = [baseline.offered?.files, last?.offered?.files];
-  if (before === undefined || now === undefined || last === undefined) return undefined;
+type Receivers = { ids: string[]; pairs: FlowChange["inputs"] };
+
+/** The file receivers before and after the change. Undefined if their lines say nothing about it. */
+export function fileReceiversIn({ baseline, change, policy }: Setting): Receivers | undefined {
   const pairs = change.inputs.filter((it) => readsLines((it.before ?? it.after)?.id ?? ""));
   const listed = baseline.signals.flatMap(({ receivers = [] }) => receivers.map(({ id }) => id)).filter(readsLines);
   const ids = [...new Set([...listed, ...pairs.flatMap((it) => [it.before?.id ?? [], it.after?.id ?? []].flat())])];
@@ -49,16 +48,30 @@ export function lineCountOf({ baseline, change, policy, ledger }: Setting): Line
       (!replacementsOf(change, it).some(readsLines) ||
         isRetired(policy, "logs", exportersFedBy(change, "logs", it.before.id))),
   );
-  if (ends || listed.length === 0 || allowanceFor(policy, "rate", "logs", ids) >= 1) return undefined;
-  const { mean, deviation } = before.perLine;
+  return ends || listed.length === 0 || allowanceFor(policy, "rate", "logs", ids) >= 1 ? undefined : { ids, pairs };
+}
+
+/** Whether the updater has counted since before the change, and still knows the earlier files. */
+export function isCountContinuous({ baseline, ledger }: Setting): boolean {
+  const last = ledger.samples.at(-1);
+  if (last?.offered?.files === undefined) return false;
+  // The updater may have last seen a file a report before the baseline.
+  const knownForMs = Math.min(last.offered.files.forMs, MOVED_FOR_MS - FLOW_TIMING.staleAfterMs);
+  return last.atMs - knownForMs <= (baseline.takenMs ?? 0);
+}
+
+export function lineCountOf(setting: Setting): LineCount | undefined {
+  const { baseline, change, policy, ledger } = setting;
+  const [before, now] = [baseline.offered?.files, ledger.samples.at(-1)?.offered?.files];
+  const receivers = before && now && fileReceiversIn(setting);
+  if (before === undefined || receivers === undefined) return undefined;
+  const [{ ids, pairs }, { mean, deviation }] = [receivers, before.perLine];
   const isOneToOne =
     pairs.every((it) => it.before?.lines?.isOneToOne !== false) &&
     Math.abs(mean - 1) <= Math.max(ONE_TO_ONE, 1 / before.lines);
   const variation = isOneToOne ? undefined : maxStepOf(policy) + (3 * deviation) / mean;
   if (before.lines < (isOneToOne ? FEWEST_ITEMS : MIN_ITEMS) || !((variation ?? 0) < MOST_VARIATION)) return undefined;
-  // The updater may have last seen a file a report before the baseline.
-  const knownForMs = Math.min(now.forMs, MOVED_FOR_MS - FLOW_TIMING.staleAfterMs);
-  const isContinuous = last.atMs - knownForMs <= (baseline.takenMs ?? 0);
+  const isContinuous = isCountContinuous(setting);
   const rereads = pairs.some((it) => it.before?.lines?.rereads === true);
   const mayMissFiles = mayMissNewFiles(baseline.offered, change);
   return {
