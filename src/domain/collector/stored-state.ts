@@ -1,5 +1,6 @@
 /** Queues on disk, offsets and consumer groups outlast a restart only if the next collector looks for them by the same name. */
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
+import { listText } from "../plural.ts";
 import { valueAt } from "../value-at.ts";
 import type { Common } from "./catalog/columns.ts";
 import { settingAt, textsAt, usedIds, wiringOf, type Component, type Pipeline } from "./config.ts";
@@ -108,6 +109,14 @@ export function describeAbandoned({ section, id, what, rereads, isDraining }: Ab
   if (what === "queue on disk") return `the ${what} of exporter ${id}, which is in use, so its last data is not sent`;
   if (section === "exporters") return `the ${what} of exporter ${id}, so data that is still in it is not sent`;
   return `the ${what} of receiver ${id}, so ${rereads ? "its sources are read again from the beginning" : "data may be skipped or read twice"}`;
+}
+
+/** For the preview of a rollback. Undefined if it abandons no exporter's data. */
+export function describeStrandedReturn(all: readonly Abandoned[]): string | undefined {
+  const own = new Set(all.flatMap(({ section, id, what }) => (section === "exporters" ? `${what} of ${id}` : [])));
+  return own.size === 0
+    ? undefined
+    : `the previous configuration does not send what is still in the ${listText([...own])}`;
 }
 
 /** What a component would abandon under another name of its type. */

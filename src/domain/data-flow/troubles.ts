@@ -6,7 +6,7 @@ import { MIN_ITEMS } from "./gate/baseline.ts";
 import { fileRecords } from "./ledger.ts";
 import { isNotableLoss } from "./rules/groups.ts";
 import { hasData, isSending, type Reported } from "./rules/reports.ts";
-import type { FlowReport } from "./summary.ts";
+import { FLOW_TIMING, type FlowReport } from "./summary.ts";
 
 /** A later report replaces all fields that it has, except `sinceMs`. Not every report repeats an `error`. */
 export type Trouble = {
@@ -49,27 +49,31 @@ export function troublesIn(
   atMs: number,
 ): Record<string, Trouble> | undefined {
   const all: [string, Trouble][] = [];
+  const windowMs = "run" in report ? report.windowMs : 0;
   for (const it of found) {
     const is = stateOf(it, found);
     if (is === undefined) continue;
     const { error, queueFill = null } = it.details ?? {};
     const limiter = it.site.kind === "receiver" && refusingLimiter(found);
+    const share = it.measured === 0 ? 1 : lostShare(it);
     all.push([
       siteKey(it.site),
       {
         site: it.site,
         is,
-        share: it.measured === 0 ? 1 : lostShare(it),
+        share,
         ...(error && { error }),
         queueFill,
         ...(limiter && { limiter }),
-        sinceMs: atMs,
+        // An outage that began within the window has cost that share of it.
+        sinceMs: Math.round(atMs - share * windowMs),
         atMs,
       },
     ]);
   }
   if ("run" in report && (report.offered?.files?.lines ?? 0) >= MIN_ITEMS && fileRecords(report) === 0)
     all.push(["unread", { site: FILES, is: "unread", share: 1, sinceMs: atMs - report.windowMs, atMs }]);
+  const sinceMs = Math.round(atMs - Math.min(windowMs, FLOW_TIMING.restEveryMs) / 2);
   for (const it of "unavailable" in report ? [] : (report.complaints?.rows ?? [])) {
     const { kind, id, type, key, error } = it;
     const site = { kind, id: kind === "collector" ? null : id, signal: null };
@@ -77,7 +81,7 @@ export function troublesIn(
     if (!isLimiter(id) && key !== MERGED_POINTS)
       all.push([
         complaintKey(it),
-        { site, is: "complaint", share: 0, complaint: { type, key }, ...(error && { error }), sinceMs: atMs, atMs },
+        { site, is: "complaint", share: 0, complaint: { type, key }, ...(error && { error }), sinceMs, atMs },
       ]);
   }
   return all.length === 0 ? undefined : Object.fromEntries(all.slice(0, MAX_TROUBLES));

@@ -62,11 +62,11 @@ async function withUnreadFiles(db: Db, all: readonly Symptom[]): Promise<readonl
   return withFileReceivers(all, ({ host }) => parts.get(host.fleet) ?? []);
 }
 
-const isOfProcessor = ({ trouble, kind }: Symptom): boolean => kind === "data_dropped" && trouble?.is !== "unread";
+const isProcessorDrop = ({ trouble, kind }: Symptom): boolean => kind === "data_dropped" && trouble?.is !== "unread";
 
 /** The flow graph knows whether a processor is meant to drop everything. One host of each fleet stands for the others. */
 async function withoutDeclared(db: Db, all: readonly Symptom[]): Promise<readonly Symptom[]> {
-  const examples = new Map(all.flatMap((it) => (isOfProcessor(it) ? [[it.cause, it] as const] : [])));
+  const examples = new Map(all.flatMap((it) => (isProcessorDrop(it) ? [[it.cause, it] as const] : [])));
   if (examples.size === 0) return all;
   const [live, losing] = [await readLive(db, []), new Set<string>()];
   for (const [cause, { host, trouble }] of examples) {
@@ -74,5 +74,5 @@ async function withoutDeclared(db: Db, all: readonly Symptom[]): Promise<readonl
     if (graph?.components.some((it) => it.id === trouble?.site.id && it.finding?.verdict === "losing"))
       losing.add(cause);
   }
-  return all.filter((it) => !isOfProcessor(it) || losing.has(it.cause));
+  return all.filter((it) => !isProcessorDrop(it) || losing.has(it.cause));
 }

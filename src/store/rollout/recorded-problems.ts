@@ -21,7 +21,7 @@ async function readRecorded(db: Db, { fleet, n }: RolloutName): Promise<Recorded
 }
 
 export async function readUnheldProblem(db: Db, name: RolloutName): Promise<Brief | undefined> {
-  const last = await readRecorded(db, name);
+  const last = name.n === 0 ? undefined : await readRecorded(db, name);
   return last?.isUnheld && last.problem;
 }
 

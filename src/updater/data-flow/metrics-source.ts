@@ -21,7 +21,7 @@ import { listensOn } from "../host/ports.ts";
 import { listProcesses } from "../host/processes.ts";
 import type { HostProcess } from "../host/host-process.ts";
 import { parseConfig } from "../install/collector-launch.ts";
-import { scrape } from "./scrape.ts";
+import { RETRY_LIMITS, scrape, SCRAPE_LIMITS } from "./scrape.ts";
 import { OfferSource, type Collector } from "./offer-source.ts";
 import { batchingExporters, fileReceiversOf, readsLines } from "../../domain/data-flow/components.ts";
 
@@ -60,6 +60,7 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
   /** Finding the endpoint scans the process table, so it is done once for each process and configuration. */
   let known: { key: string; endpoint: Located | Unavailable } | undefined;
   let last: (TimedReading & { pid: number }) | undefined;
+  let limits = SCRAPE_LIMITS;
   const offers = new OfferSource(clock);
   return {
     hasEnded: () => last !== undefined && !exists(last.pid),
@@ -72,7 +73,8 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
       const key = `${runs && runningId(runs)} ${stampOf(effectiveConfig)}`;
       const endpoint = known?.key === key ? known.endpoint : await locate(deps);
       const fromMs = clock.monotonicMs();
-      const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint);
+      const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint, limits);
+      limits = "unavailable" in scraped && !("unavailable" in endpoint) ? RETRY_LIMITS : SCRAPE_LIMITS;
       const toMs = clock.monotonicMs();
       // The supervisor writes the next configuration while the collector still runs the previous one.
       const hasCounted =

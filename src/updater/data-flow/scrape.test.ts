@@ -30,3 +30,14 @@ it.each<[string, RequestListener, number, object]>([
   const { port } = server.address() as AddressInfo;
   expect(await scrape({ addresses: ["127.0.0.1"], port }, { maxBytes: 100, timeoutMs })).toEqual(scraped);
 });
+
+it("a scrape does not blame the collector for the time in which the updater could not run", async () => {
+  const timeoutMs = 1_000;
+  server = createServer((_, response) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.2 * timeoutMs);
+    setImmediate(() => response.end("up"));
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  expect(await scrape({ addresses: ["127.0.0.1"], port }, { maxBytes: 100, timeoutMs })).toEqual({ text: "up" });
+});

@@ -8,7 +8,7 @@ import { problems } from "../../../domain/api-schemas/problem.ts";
 import { rolloutParams } from "../../../domain/api-schemas/rollout.ts";
 import { checkControl } from "../../../domain/rollout/check-control.ts";
 import type { RollbackChoice } from "../../../domain/rollout/choose-rollback.ts";
-import { groupReturns } from "../../../domain/rollout/plan-rollback.ts";
+import { groupReturns, type HostReturn } from "../../../domain/rollout/plan-rollback.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { indexTransaction, type Pool } from "../../../store/database.ts";
 import { chooseRollback, recallRollback } from "../../../store/rollback/choose-rollback.ts";
@@ -21,6 +21,7 @@ import type { RolloutRouteDeps } from "./rollouts.ts";
 import * as schemas from "../../../domain/api-schemas/rollback.ts";
 import { readRollback } from "../../../store/rollback/read-rollback.ts";
 import { refusedReturns } from "../../../store/rollback/refused-returns.ts";
+import { strandingReturns } from "../../../store/rollback/stranding-returns.ts";
 import { consentAsAdmin, isAdmin } from "./rollback-destinations.ts";
 
 type Preview = z.output<typeof schemas.rollbackPreview>;
@@ -149,6 +150,7 @@ function readPreview(
     const { scope, plan } = await readRollback(tx, row);
     const found = await readReturns(tx, row, scope);
     const [{ returns }, refused] = [found, await refusedReturns(tx, deps, name.fleet, found)];
+    const stranding = await strandingReturns(tx, found);
     const returned = new Set(scope.later.filter(({ state }) => state === "rolled_back").map(nameOf));
     const cannotReturn = returns.filter(
       ({ uid, obstacle }) => obstacle !== null || (refused.has(uid) && !mayOverrule),
@@ -164,13 +166,20 @@ function readPreview(
       groups: [...Map.groupBy(returns, ({ uid }) => refused.get(uid))]
         .toSorted(([a], [b]) => Number(a === undefined) - Number(b === undefined))
         .flatMap(([because, same]) =>
-          groupReturns(same).map((it) => (because === undefined ? it : withRefusal(it, because, mayOverrule))),
+          groupsOf(same, stranding).map((it) => (because === undefined ? it : withRefusal(it, because, mayOverrule))),
         ),
     };
   });
 }
 
 type Group = Preview["groups"][number];
+
+const groupsOf = (returns: readonly HostReturn[], warnings: ReadonlyMap<string, string>): Group[] =>
+  [...Map.groupBy(returns, ({ uid }) => warnings.get(uid))].flatMap(([warning, same]) =>
+    groupReturns(same).map((it) =>
+      warning === undefined ? it : { ...it, message: `${it.message} Warning: ${warning}.` },
+    ),
+  );
 
 const withRefusal = (group: Group, because: string, mayOverrule: boolean): Group =>
   mayOverrule

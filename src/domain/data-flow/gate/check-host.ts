@@ -77,13 +77,15 @@ export function checkHost(facts: HostFacts, rules = RULES): Checked {
 }
 
 /** An exporter that holds data on disk, in a queue that the earlier configuration would not read. */
-const strandedByReturn = (findings: readonly GateFinding[], { outputs }: FlowChange): string | undefined =>
-  outputs.find(
-    ({ signal, before, after }) =>
-      after?.isPersistent === true &&
-      (before?.id !== after.id || before.isPersistent !== true) &&
-      findings.some(({ result, site }) => result === "delayed" && site.signal === signal && site.id === after.id),
-  )?.after?.id;
+const strandedByReturn = (
+  findings: readonly GateFinding[],
+  { abandonedByReturn = [] }: FlowChange,
+): string | undefined =>
+  abandonedByReturn.find(
+    ({ section, signal, id }) =>
+      section === "exporters" &&
+      findings.some(({ result, site }) => result === "delayed" && site.signal === signal && site.id === id),
+  )?.id;
 
 /** Time in which no worker ran the check does not count as waiting, because the server may have got no reports either. */
 function startClocks(facts: HostFacts): FlowCheck {

@@ -55,6 +55,8 @@ export type FlowChange = {
   /** It adds, edits or removes a processor that mentions `service.name`, and so may merge one service into another. */
   editsNames?: true;
   abandoned?: Abandoned[];
+  /** What a return to the earlier configuration would abandon. */
+  abandonedByReturn?: Abandoned[];
   /** The streams of the exporters that only sent the rest of their queues before the change. */
   draining?: string[];
   merged?: Merged[];
@@ -92,6 +94,7 @@ export function changeBetween(before: Topology | undefined, after: Topology, kee
     editedProcessors: after.processors.flatMap(({ id }) => (sameProcessors.includes(id) ? [] : id)),
     ...(namingOf(processors) !== namingOf(after.processors) && { editsNames: true }),
     abandoned: abandonedState(before?.keepers ?? [], after.keepers),
+    ...(before !== undefined && { abandonedByReturn: abandonedState(after.keepers, before.keepers) }),
     route: after.route,
     merged: mergedSeries(before?.series ?? [], after.series),
     draining: drainingIn(before?.keepers ?? []),

@@ -1,0 +1,28 @@
+/** The hosts whose rollback would abandon an exporter's data on disk. */
+import { describeStrandedReturn } from "../../domain/collector/stored-state.ts";
+import type { Db } from "../database.ts";
+import { readFlowChanges } from "../data-flow/flow-changes.ts";
+import type { Returns } from "./read-returns.ts";
+
+/** Parsing is slow, and a preview must be quick. */
+const MAX_PAIRS = 10;
+
+/** By host, a sentence about the exporters. Only the most common pairs of configurations are read. */
+export async function strandingReturns(db: Db, { returns, configs }: Returns): Promise<Map<string, string>> {
+  const moving = returns.filter(({ runs, to }) => runs.config !== null && to.config !== null);
+  const groups = [...Map.groupBy(moving, ({ runs, to }) => `${runs.config} ${to.config}`).values()]
+    .toSorted((a, b) => b.length - a.length)
+    .slice(0, MAX_PAIRS);
+  const pairs = groups.map(([it]) => ({
+    before: it?.runs.config ?? null,
+    after: it?.to.config ?? null,
+    keepsVersion: true,
+  }));
+  const changes = await readFlowChanges(db, pairs, configs);
+  return new Map(
+    groups.flatMap((hosts, at) => {
+      const warning = describeStrandedReturn(changes[at]?.abandoned ?? []);
+      return warning === undefined ? [] : hosts.map(({ uid }) => [uid, warning] as const);
+    }),
+  );
+}
