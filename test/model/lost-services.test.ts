@@ -1,6 +1,7 @@
 /** A lost service stops a rollout, and only its name accepts the loss. */
 import { expect, test } from "vitest";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
+import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { APPROVED, helpersOf, must, UNGATED } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
@@ -68,6 +69,8 @@ async function change(batch: number, expected: object[] = [], policy: Policy = U
 }
 
 const shown = async () => (await readViews(database.pool, must(world.newest), new Date(world.clock.ms()))).api;
+const severity = async () =>
+  (await readFleetProblems(database.pool, null, new Date(world.clock.ms()))).problems[0]?.severity;
 const standing = (batch: number) => [world.newest?.state, count({ batch })];
 const REFUSED = { outcome: "refused", code: "service_loss_not_accepted" };
 const TOTAL = { exporter: "debug", drop: "40%" };
@@ -274,6 +277,14 @@ test("a sender that moves between gateways behind a local proxy is not lost", as
 
 const local = (connections: number) => ({ ports: [{ port: 4317, local: connections, remote: 0, isLoopback: true }] });
 
+/** Its further services make h1 the canary. */
+function gatewayReport(host: Host, hasAudit: boolean): Partial<FlowSummary> {
+  const report = reportOf(host, hasAudit, true);
+  const group = must(report.services?.groups[0]);
+  const more = host.name === "h1" ? ["a", "b"].map((name) => ({ name, count: 30, pauseMs: 2_000 })) : [];
+  return { ...report, services: { attributes: [], groups: [{ ...group, counts: [...group.counts, ...more] }] } };
+}
+
 test.each([
   ["has left it before", "h1"],
   ["was never there", "h2"],
@@ -284,12 +295,7 @@ test.each([
     host.reports = () => {
       if (carrier === first && host.config?.batch === TRAP) carrier = "h2";
       const hasAudit = host.name === carrier.replace("back to ", "");
-      const report = reportOf(host, hasAudit, true);
-      const group = must(report.services?.groups[0]);
-      // Its further services make h1 the canary.
-      const more = host.name === "h1" ? ["a", "b"].map((name) => ({ name, count: 30, pauseMs: 2_000 })) : [];
-      const services = { attributes: [], groups: [{ ...group, counts: [...group.counts, ...more] }] };
-      return { ...report, services, offered: local(hasAudit ? 2 : 1) };
+      return { ...gatewayReport(host, hasAudit), offered: local(hasAudit ? 2 : 1) };
     };
   await pass(12);
   await change(TRAP, [TOTAL], APPROVED);
@@ -297,13 +303,35 @@ test.each([
   carrier = "back to h1";
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
+  expect(await severity()).toBe("critical");
   expect(await world.control("resume")).toMatchObject(REFUSED);
   carrier = "back to h2";
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
+  expect(await severity()).toBe("error");
   await accept("resume", { acceptLoss: [AUDIT] });
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["waiting_approval", []]);
+});
+
+test.each([
+  ["moves onto the canary is lost", "h1", 16, "paused"],
+  ["moves to another unchanged host is not lost", "h103", 16, "waiting_approval"],
+  ["only pauses is not lost", "none", 6, "waiting_approval"],
+])("among 104 hosts behind proxies that hide each move, a sender that %s", async (_, next, minutes, state) => {
+  let carrier = "h104";
+  world = await World.create(database, { hosts: 104, hasFlow: true });
+  for (const host of world.hosts)
+    host.reports = () => ({ ...gatewayReport(host, host.name === carrier), offered: local(4) });
+  await world.commit({ sections: sectionsOf(100) });
+  await pass(12);
+  await change(TRAP, [TOTAL], APPROVED);
+  expect(standing(TRAP)).toEqual(["waiting_approval", 1]);
+  carrier = next;
+  await pass(minutes);
+  if (next === "none") carrier = "h104";
+  await pass(next === "none" ? 10 : 0);
+  expect([world.newest?.state, (await shown()).services?.lost]).toEqual([state, state === "paused" ? [AUDIT] : []]);
 });
 
 test("the last gateway behind a local proxy may stay idle, once the others have its traffic", async () => {

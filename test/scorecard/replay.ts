@@ -32,6 +32,7 @@ import { decideOnQueues, queuesOf, undrainedOf } from "../../src/domain/data-flo
 import { encodeReport } from "../../src/domain/data-flow/wire.ts";
 import { streamsOf } from "../../src/domain/data-flow/gate/touched-streams.ts";
 import { valueAt } from "../../src/domain/value-at.ts";
+import { createFollower } from "./follow-services.ts";
 import { LinkedHosts } from "./linked-hosts.ts";
 import type { Recording } from "./recording.ts";
 import { ReplayedHost } from "./replayed-host.ts";
@@ -213,6 +214,7 @@ function checkCanary(
   const fixed = { baseline, change, policy, offeredMs: 0, changedMs: startedMs, isWaived: false };
   let hold: Stop | undefined;
   canary.reporter.noteChange(0);
+  const followServices = createFollower([canary, ...others], selectedSignals([change]));
   let bakedMs = Infinity;
   for (let nowMs = startedMs; nowMs <= endMs && check.state !== "regressed";) {
     // A held rollout would have changed no further host.
@@ -226,7 +228,8 @@ function checkCanary(
     }));
     const compared = all.filter(({ isChanged }) => !isChanged || all.every((it) => it.isChanged));
     const facts = { ...fixed, check, nowMs, samples: recent(canary), comparisonHosts: compared };
-    const checked = checkHost(linked.addReports(facts, recent), rules);
+    const lastSeen = baseline.services && followServices(nowMs);
+    const checked = checkHost({ ...linked.addReports(facts, recent), lastSeen }, rules);
     ({ check } = checked);
     if (isHeld(check) || check.state === "regressed") hold ??= stopOf(check, nowMs);
     if (check.state !== "checking") bakedMs = Math.min(bakedMs, Math.max(nowMs, startedMs + HEALTH_WAIT_MS) + bakeMs);

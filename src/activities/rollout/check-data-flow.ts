@@ -37,12 +37,13 @@ import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../../st
 import { watchHosts } from "./start-flow-checks.ts";
 import { serviceKey, type ServiceResult } from "../../domain/data-flow/services/result.ts";
 import {
-  readPool,
+  readArrivals,
   readDeliveredServices,
   writeDeliveredServices,
   type Delivery,
 } from "../../store/data-flow/flow-services.ts";
-import { mayHaveMoved } from "../../domain/data-flow/rules/services/compare.ts";
+import { updateLastSeen } from "../../store/data-flow/services-last-seen.ts";
+import { mayHaveMoved, type KnownServices } from "../../domain/data-flow/rules/services/compare.ts";
 
 export type FlowPass = {
   /** Hosts whose attempt must be evaluated again. */
@@ -116,25 +117,15 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
   const groups = Map.groupBy(prepared, ({ baseline, change }) => lookbackMs(policy, baseline, change));
   const comparisonHosts = await loadComparisonHosts(db, scope, Math.max(...groups.keys()));
   let shortestMs = Infinity;
-  const open = (await readStreams(db, scope.row)).filter(({ isTested }) => !isTested);
-  const [untested, moved] = [open.map(({ key }) => key), open.flatMap(({ key, hasMoved }) => (hasMoved ? key : []))];
   const linked: string[] = [];
-  batch.delivered = await readDeliveredServices(db, scope.row, [...new Set(prepared.flatMap(serviceKeysOf))]);
-  const missing = prepared.filter(({ baseline, from }) => mayHaveMoved({ baseline, check: from.check }));
-  const offeredMs = Math.max(...missing.map(({ from }) => from.offeredAt.getTime()));
-  const pool = missing.length === 0 ? undefined : await readPool(db, scope.row, offeredMs);
+  const { delivered, knownTo } = await loadServices(db, scope, prepared);
+  batch.delivered = delivered;
   for (const [forMs, group] of groups) {
     const hosts = group.flatMap((it) => [it.from.host, ...linkedHostsOf(it, nowMs)]);
     const reports = await readFlowSamples(db, hosts, nowMs - forMs);
     for (const it of group) {
-      const facts = {
-        ...factsOf(it, reports, scope),
-        untested,
-        moved,
-        pool: missing.includes(it) ? pool : undefined,
-        isProved: (key: string): boolean => (batch.delivered.get(key) ?? it.from.host) !== it.from.host,
-        comparisonHosts: comparisonHostsFor(it.from.host, comparisonHosts),
-      };
+      const others = comparisonHostsFor(it.from.host, comparisonHosts);
+      const facts = { ...factsOf(it, reports, scope), ...knownTo(it), comparisonHosts: others };
       const { isWatched, nextMs, shownMs, ...result } = checkHost({ ...facts, check: checkNextHosts(facts, reports) });
       shortestMs = Math.min(shortestMs, shownMs);
       batch.results.push({ ...result, ...it, nextMs: onTick(nextMs) });
@@ -151,10 +142,37 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
   return batch;
 }
 
-const serviceKeysOf = ({ baseline }: Prepared): string[] =>
-  baseline.services?.groups.flatMap(({ signal, services }) =>
+type Known = { delivered: Batch["delivered"]; knownTo(it: Prepared): KnownServices & Pick<HostFacts, "untested"> };
+
+/** What the rollout's other hosts have shown. */
+async function loadServices(db: Db, { row, nowMs }: Scope, prepared: readonly Prepared[]): Promise<Known> {
+  const open = (await readStreams(db, row)).filter(({ isTested }) => !isTested);
+  const [untested, moved] = [open.map(({ key }) => key), open.flatMap(({ key, hasMoved }) => (hasMoved ? key : []))];
+  const counting = prepared.flatMap(({ baseline, change }) => (baseline.services === undefined ? [] : change));
+  const lastSeen = await updateLastSeen(db, row, counting, nowMs);
+  const quiet = Object.entries(lastSeen ?? {}).flatMap(([key, it]) => (it.quietMs > 0 ? key : []));
+  const delivered = await readDeliveredServices(db, row, [...new Set([...prepared.flatMap(serviceKeysOf), ...quiet])]);
+  const missing = prepared.filter(({ baseline, from }) => mayHaveMoved({ baseline, check: from.check }));
+  const offeredMs = Math.max(...missing.map(({ from }) => from.offeredAt.getTime()));
+  const arrived = missing.length === 0 ? undefined : await readArrivals(db, row, offeredMs);
+  return {
+    delivered,
+    knownTo: (it) => ({
+      untested,
+      moved,
+      lastSeen,
+      arrived: missing.includes(it) ? arrived : undefined,
+      isProved: (key) => (delivered.get(key) ?? it.from.host) !== it.from.host,
+    }),
+  };
+}
+
+const serviceKeysOf = ({ baseline, from }: Prepared): string[] => [
+  ...(baseline.services?.groups.flatMap(({ signal, services }) =>
     services.map(({ name }) => serviceKey({ signal, name })),
-  ) ?? [];
+  ) ?? []),
+  ...(from.check.services?.filter((it) => it.goneMs !== undefined).map(serviceKey) ?? []),
+];
 
 const servicesOf = (results: readonly CheckResult[], fits: (it: ServiceResult) => boolean): Delivery[] =>
   results.flatMap(

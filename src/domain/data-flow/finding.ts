@@ -85,7 +85,16 @@ export type Details = {
   /** Both are changes: -0.38 is 38% less. */
   forecast?: { expected: number; measured: number; margin: number; on: "canary" | "this host" } | undefined;
   removed?: "receiver" | "exporter" | "connector" | undefined;
-  because?: "localhost" | "senders_left" | "turned_off" | "stopped" | "summed" | "shifted" | "vanished" | undefined;
+  because?:
+    | "localhost"
+    | "senders_left"
+    | "turned_off"
+    | "stopped"
+    | "summed"
+    | "shifted"
+    | "vanished"
+    | "is_back"
+    | undefined;
   /** What happens in the next fleet. Nothing else about that fleet may be shown. */
   next?: "lost" | "failing" | "unread" | undefined;
   /** Only a name or a port suggests that the data goes to that fleet. */

@@ -176,8 +176,10 @@ function ofCheck(
 ): Cause {
   const stops = check.findings?.filter(isStop) ?? [];
   const losses = stops.filter(
-    ({ result, rule, caveat }) =>
-      (result === "lost" && caveat !== "moved") || result === "delayed" || rule === "next_fleet_fails",
+    ({ result, rule, caveat, details }) =>
+      (result === "lost" && caveat !== "moved" && details?.because !== "is_back") ||
+      result === "delayed" ||
+      rule === "next_fleet_fails",
   );
   const keeps = hosts.some((it) => it.state !== null && !it.isReverted);
   // The gate's check of an ended rollout is no longer updated.

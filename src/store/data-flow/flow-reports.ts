@@ -239,6 +239,26 @@ export async function readEnds(db: Db, hosts: readonly string[], atMs: number): 
   return byHost(rows);
 }
 
+/** Like `readFlowSamples`, but it reads at most the latest `count` of each host instead of its whole ring. */
+export async function readLastSamples(
+  db: Db,
+  hosts: readonly string[],
+  sinceMs: number,
+  count: number,
+): Promise<Map<string, FlowSample[]>> {
+  const { rows } = await db.query<Row>(
+    `with recursive last as (
+       select host, samples + 1 as sample, at, null::text as report, 0 as read from flow_hosts where host = any($1::uuid[])
+       union all
+       select l.host, l.sample - 1, s.at, s.report, l.read + 1 from last l, lateral (select at, report from flow_samples
+           where host = l.host and slot = (l.sample - 1) % ${HISTORY_SAMPLES} and at > $2 offset 0) s
+        where l.read < $3)
+     select host, at, report from last where read > 0 order by at`,
+    [hosts, new Date(sinceMs), count],
+  );
+  return byHost(rows);
+}
+
 function byHost(rows: readonly Row[]): Map<string, FlowSample[]> {
   const samples = new Map<string, FlowSample[]>();
   for (const row of rows) {

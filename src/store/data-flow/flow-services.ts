@@ -7,7 +7,7 @@ import type { Db } from "../database.ts";
 import { ITS_ATTEMPT } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
-import { poolOf, type Pool } from "../../domain/data-flow/rules/services/elsewhere.ts";
+import { arrivedRates } from "../../domain/data-flow/rules/services/elsewhere.ts";
 import { readEnds } from "./flow-reports.ts";
 import { headlineIn } from "./headline.ts";
 
@@ -79,14 +79,14 @@ export async function writeDeliveredServices(
 /** A pool of gateways is seldom larger. */
 const MAX_POOL = 100;
 
-/** The services that the rollout's hosts have, and have gained since `offeredMs`. */
-export async function readPool(db: Db, { fleet, n }: RolloutName, offeredMs: number): Promise<Pool> {
+/** The rates of the services that the rollout's first hosts have gained since `offeredMs`. */
+export async function readArrivals(db: Db, { fleet, n }: RolloutName, offeredMs: number): Promise<Map<string, number>> {
   const { rows } = await db.query<{ host: string }>(
-    `select host from targets where fleet = $1 and n = $2 order by ord limit ${MAX_POOL + 1}`,
+    `select host from targets where fleet = $1 and n = $2 order by ord limit ${MAX_POOL}`,
     [fleet, n],
   );
-  const hosts = rows.slice(0, MAX_POOL).map(({ host }) => host);
-  return poolOf([...(await readEnds(db, hosts, offeredMs)).values()], n > 0 && rows.length <= MAX_POOL);
+  const hosts = rows.map(({ host }) => host);
+  return arrivedRates((await readEnds(db, hosts, offeredMs)).values());
 }
 
 const MAX_SHOWN_HOSTS = 100;

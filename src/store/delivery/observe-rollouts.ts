@@ -7,7 +7,8 @@ import { serviceKey } from "../../domain/data-flow/services/result.ts";
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import type { ComparisonHost } from "../data-flow/comparison-hosts.ts";
 import { readFlowSamples } from "../data-flow/flow-reports.ts";
-import { readPool } from "../data-flow/flow-services.ts";
+import { readArrivals } from "../data-flow/flow-services.ts";
+import { updateLastSeen } from "../data-flow/services-last-seen.ts";
 import { mayHaveMoved } from "../../domain/data-flow/rules/services/compare.ts";
 import { watchFlow } from "../data-flow/flow-watches.ts";
 import { linkedHostsOf, prepareChecks, sharersOf, type Prepared } from "../data-flow/prepare-checks.ts";
@@ -92,7 +93,8 @@ async function observe(
     isWaived: false,
     samples: withSharers(reports.get(from.host) ?? [], sharersOf(it, reports)),
     comparisonHosts: others.map((one) => ({ ...one, samples: reports.get(one.host) ?? [] })),
-    pool: mayHaveMoved({ baseline, check: from.check }) ? await readPool(pool, row, offeredMs) : undefined,
+    arrived: mayHaveMoved({ baseline, check: from.check }) ? await readArrivals(pool, row, offeredMs) : undefined,
+    lastSeen: await updateLastSeen(pool, row, baseline.services === undefined ? [] : [change], nowMs),
     isProved: (key: string) => proved.some((one) => one.state === "delivered" && serviceKey(one) === key),
   };
   const succeededForMs = row.state === "succeeded" ? nowMs - (row.finishedAt?.getTime() ?? nowMs) : null;

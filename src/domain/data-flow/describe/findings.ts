@@ -85,8 +85,8 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
       : `${it.signal} to ${it.id} are outside the margin of ${marginText(it.forecast?.margin ?? 0)}`,
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
   service_silent: (it) =>
-    it.because === "vanished"
-      ? `${it.names} stopped sending ${it.signal} during this change${it.before}`
+    it.because === "vanished" || it.because === "is_back"
+      ? `${it.names} stopped sending ${it.signal}${it.because === "is_back" ? " for a while" : ""} during this change${it.before}`
       : `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""}${it.because === "shifted" ? " through this host" : ""} since this change${it.before}`,
   service_unnamed: (it) =>
     `no ${it.signal} have had the name of ${it.names} since this change, and ${it.evidence === "count" ? "unnamed" : "unnamed or newly named"} ${it.signal} have appeared instead`,
@@ -143,6 +143,7 @@ export function describeFinding(finding: Finding, address?: string): string {
     it.because === "vanished" &&
       it.rule === "service_silent" &&
       "a sender may have moved to a changed host that drops its data, and no changed host has delivered it",
+    it.because === "is_back" && "only hosts without the change deliver that data now, and a changed host may drop it",
     it.compared,
   ];
   return clauses.filter(Boolean).join("; ");

@@ -50,7 +50,9 @@ const lostIn = (findings: readonly GateFinding[] = []): GateFinding[] =>
   findings.filter((it) => isServiceLoss(it) && isStop(it) && it.evidence !== "history");
 const lostKey = (findings?: readonly GateFinding[]): string =>
   lostIn(findings)
-    .map((it) => `${keyOf(it)} ${it.details?.services?.names.join()} ${it.details?.services?.count}`)
+    .map(({ details: { services, because } = {}, ...it }) =>
+      [keyOf(it), services?.names, services?.count, because === "is_back"].join(" "),
+    )
     .join();
 
 /** One cause, such as an outage, may give a host several findings. So the order matters. */

@@ -67,7 +67,8 @@ export function serviceRows(results: readonly HostResult[], common: readonly Com
     if (shown === undefined) return [];
     const { signal, name, state } = shown;
     const rates: Rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
-    const label = state === "delivered" && rates.isShifted ? "Seen; the host's input has changed" : LABELS[state];
+    const shifted = state === "delivered" && rates.isShifted && "Seen; the host's input has changed";
+    const label = shown.isBack === true ? "Was silent; now only on unchanged hosts" : shifted || LABELS[state];
     return { signal, name, state, label, ...rates };
   });
   return rows.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0) || (a.name < b.name ? -1 : 1));

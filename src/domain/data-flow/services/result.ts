@@ -43,8 +43,10 @@ export type ServiceResult = {
   mayHaveLeft?: true;
   /** It has moved to other hosts at some time since the change. */
   wasAway?: true;
-  /** Since when no comparison host has it either. See `vanishedServices`. */
+  /** Since when the check knows that no other host has it either. See `vanishedServices`. */
   goneMs?: number;
+  /** After that loss, it sends again through a host that proves nothing. */
+  isBack?: boolean;
 };
 
 export const serviceKey = ({ signal, name }: Pick<ServiceResult, "signal" | "name">): string =>

@@ -5,7 +5,8 @@ import { measuredDrop, serviceDrop } from "../../gate/flow-policy.ts";
 import { covers, sumOf } from "../../ledger.ts";
 import type { HostScene } from "../scene.ts";
 import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "../../services/baseline.ts";
-import { createElsewhere, hasRemoteSenders, type Pool } from "./elsewhere.ts";
+import type { LastSeen } from "../../services/last-seen.ts";
+import { createElsewhere, hasRemoteSenders } from "./elsewhere.ts";
 import { MISSED_ITEMS, quietMs, REGULAR_MS } from "./quiet.ts";
 import { vanishedServices } from "./vanished.ts";
 import { hasLostCounts, outletsOf, type Outlet } from "./outlets.ts";
@@ -32,15 +33,16 @@ export type KnownServices = {
   isProved?: (key: string) => boolean;
   /** It has left a changed host, and no changed host delivers it. */
   moved?: readonly string[];
-  /** Read only if `mayHaveMoved`. */
-  pool?: Pool | undefined;
+  /** Its rate on the hosts that lacked it before. Read only if `mayHaveMoved`. */
+  arrived?: ReadonlyMap<string, number> | undefined;
+  lastSeen?: LastSeen | undefined;
 };
 
 /** Undefined if the host counts neither before nor after the change. */
 export function compareServices(
   host: HostScene,
   others: readonly ComparisonSamples[],
-  { isProved = () => false, moved = [], pool }: KnownServices,
+  { isProved = () => false, moved = [], arrived, lastSeen }: KnownServices,
 ): ServiceResult[] | undefined {
   const [{ baseline, check, ledger, policy }, now] = [host, host.ledger.sum?.services];
   const past = baseline.services;
@@ -65,13 +67,13 @@ export function compareServices(
         kept,
         earlier: earlier.get(key),
         isProved: isProved(key),
-        arrivedRate: pool?.arrived.get(key) ?? 0,
+        arrivedRate: arrived?.get(key) ?? 0,
       };
       const verdict: Verdict = !isComparable(habit)
         ? { state: count > 0 ? "delivered" : "unknown" }
         : count > 0
           ? evaluateAmount(count, at)
-          : evaluateSilence(withYoungHabit(at, moved.includes(key)));
+          : evaluateSilence(withSourceHabit(withYoungHabit(at, moved.includes(key))));
       return {
         ...id,
         before: habit.rate,
@@ -87,7 +89,7 @@ export function compareServices(
       return { signal, name, state: "delivered", before, after: rateOf(count, ledger.total.ms) };
     }),
   );
-  const all = [...vanishedServices(host, outlets, others, { isProved, moved, pool }), ...compared];
+  const all = [...vanishedServices(host, outlets, others, { isProved, moved, lastSeen }), ...compared];
   return oneEach([...all.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0)), ...added]);
 }
 
@@ -141,8 +143,7 @@ function countOf({ name }: ServiceHabit, { counts, all, before }: Outlet, { base
 /** Whether to look for a missing service beyond the few comparison hosts. A local sender may be a proxy. */
 export const mayHaveMoved = (host: Pick<HostScene, "baseline" | "check">): boolean =>
   (host.baseline.offered?.senders?.length ?? 0) > 0 &&
-  host.check.services?.some((it) => it.state === "awaited" || it.basis === "silence" || it.goneMs !== undefined) ===
-    true;
+  host.check.services?.some((it) => it.state === "awaited" || it.basis === "silence") === true;
 
 function hasMoved(at: Case, lostRate: number): boolean {
   const { habit, outlet, host, earlier, elsewhere, arrivedRate } = at;
@@ -190,6 +191,18 @@ function withYoungHabit(at: Case, hasMovedHere: boolean): Case {
   if (young === undefined || !outlet.selects || isProved) return at;
   const isMissed = hasMovedHere || (outlet.hasDrops && young.forMs > LEVEL_MS);
   return isMissed ? { ...at, habit: { ...habit, young, rate: young.rate, pauseMs: young.pauseMs } } : at;
+}
+
+/** A connector repeats a service's series until the collector restarts. They return only with its next spans or logs. */
+function withSourceHabit(at: Case): Case {
+  const { habit, outlet, host } = at;
+  if (!outlet.isDerived || outlet.hasDrops || habit.pauseMs === null) return at;
+  const sources = host.baseline.services?.groups.filter(({ signal }) => signal !== outlet.before.signal) ?? [];
+  const pauses = sources.flatMap(({ services }) =>
+    services.flatMap(({ name, pauseMs }) => (name === habit.name ? (pauseMs ?? Infinity) : [])),
+  );
+  const pauseMs = Math.max(habit.pauseMs, Math.min(...pauses));
+  return pauses.length === 0 ? at : { ...at, habit: { ...habit, pauseMs: pauseMs === Infinity ? null : pauseMs } };
 }
 
 /** Where names come and go, a new one is no sign of a rename. */

@@ -90,24 +90,10 @@ const hostsOf = (others: readonly ComparisonSamples[], signal: Signal, fromMs: n
   });
 
 /**
- * What a rollout's hosts show, by the key of a service. `arrived`: its rate on the hosts that lacked it before.
- * `present`: those in the latest reports; undefined unless every host was read, and counts.
+ * By the key of a service, its rate on the hosts that lacked it before. `ends`: each host's report before the change,
+ * and its latest.
  */
-export type Pool = { arrived: ReadonlyMap<string, number>; present: ReadonlySet<string> | undefined };
-
-/** `ends`: each host's report before the change, and its latest. */
-export function poolOf(ends: readonly (readonly FlowSample[])[], isWhole: boolean): Pool {
-  const latest = ends.map((it) => it.at(-1)?.services);
-  return {
-    arrived: arrivedRates(ends),
-    present: isWhole && !latest.includes(undefined) ? new Set(latest.flatMap(keysIn)) : undefined,
-  };
-}
-
-export const keysIn = (services: FlowSample["services"]): string[] =>
-  services?.groups.flatMap(({ signal, counts }) => counts.map(({ name }) => serviceKey({ signal, name }))) ?? [];
-
-function arrivedRates(ends: Iterable<readonly FlowSample[]>): Map<string, number> {
+export function arrivedRates(ends: Iterable<readonly FlowSample[]>): Map<string, number> {
   const rates = new Map<string, number>();
   for (const [before, latest] of ends) {
     if (before?.services === undefined || latest === undefined || before.windowMs < 30_000) continue;

@@ -16,7 +16,7 @@ const detailsOf = (own: readonly ServiceResult[]): Details => ({
   },
   rateBefore: sumOf(own, (it) => it.before ?? 0),
   ...(own.some((it) => it.mayHaveLeft) && { because: "shifted" }),
-  ...(own.some((it) => it.goneMs !== undefined) && { because: "vanished" }),
+  ...(own.every((it) => it.goneMs !== undefined) && { because: own.every((it) => it.isBack) ? "is_back" : "vanished" }),
 });
 
 export const lostServices =

@@ -47,6 +47,8 @@ export type Outlet = {
   /** The edited path drops some items. */
   hasDrops: boolean;
   isScrapeEdited: boolean;
+  /** A connector makes some of its items from another signal. */
+  isDerived: boolean;
   /** The host gets this signal from senders, which may also connect to other hosts. */
   hasSenders: boolean;
   /** What the senders now send to this host, as a share of before. 1 if the change itself could alter that. */
@@ -104,6 +106,7 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         isScrapeEdited: change.inputs.some(
           (it) => it.signal === signal && it.isChanged && (it.after?.everyMs ?? 0) > 0,
         ),
+        isDerived: pair?.after?.isDerived === true,
         hasRest: own.some(({ rest }) => rest > 0),
         ...editsOf(signal, id, scene),
         ...shiftOf(before, counts, scene),

@@ -5,24 +5,26 @@
 import type { ComparisonSamples } from "../../gate/comparison-hosts.ts";
 import { serviceDrop } from "../../gate/flow-policy.ts";
 import type { ServiceHabit } from "../../services/baseline.ts";
+import { REPORT_DUE_MS, type LastSeen, type Sighting } from "../../services/last-seen.ts";
 import { serviceKey, type ServiceResult } from "../../services/result.ts";
-import type { Signal } from "../../summary.ts";
 import type { HostScene } from "../scene.ts";
-import { hasRemoteSenders, keysIn, type Pool } from "./elsewhere.ts";
+import { hasRemoteSenders } from "./elsewhere.ts";
 import type { Outlet } from "./outlets.ts";
 import { quietMs, REGULAR_MS } from "./quiet.ts";
 
-type Known = { isProved: (key: string) => boolean; moved: readonly string[]; pool: Pool | undefined };
+type Known = { isProved: (key: string) => boolean; moved: readonly string[]; lastSeen: LastSeen | undefined };
+
+/** Where no sender is known to move, a silence is more likely a pause. A local proxy can still hide a move. */
+const UNLIKELY_MOVE_MS = 600_000;
 
 export function vanishedServices(
   host: HostScene,
   outlets: readonly Outlet[],
   others: readonly ComparisonSamples[],
-  { isProved, moved, pool }: Known,
+  { isProved, moved, lastSeen }: Known,
 ): ServiceResult[] {
   const earlier = new Map(host.check.services?.map((it) => [serviceKey(it), it]));
-  const dropping = outlets.filter((it) => it.hasSenders && it.selects && it.hasDrops);
-  const isOpen = (it: ServiceResult): boolean =>
+  const isOpen = (it: Pick<ServiceResult, "signal" | "name">): boolean =>
     !isProved(serviceKey(it)) &&
     outlets.every(
       ({ before, all, ids }) =>
@@ -30,22 +32,26 @@ export function vanishedServices(
         (serviceDrop(host.policy, it, ids) < 1 && ![...all.values()].some((one) => one.has(it.name))),
     );
   // Its return on an unchanged host proves nothing: the sender may only have moved again.
-  const lost = [...earlier.values()].filter((it) => it.goneMs !== undefined && it.basis !== undefined && isOpen(it));
-  if (dropping.length === 0 || !(moved.length > 0 || canSendersMove(host))) return lost;
+  const lost = [...earlier.values()]
+    .filter((it) => it.goneMs !== undefined && it.basis !== undefined && isOpen(it))
+    .map((it) => ({ ...it, isBack: isSending(lastSeen?.[serviceKey(it)], it) }));
+  const dropping = outlets.filter((it) => it.hasSenders && it.selects && it.hasDrops);
+  const quiet = dropping.length === 0 ? [] : Object.values(lastSeen ?? {}).filter((it) => it.quietMs > 0 && isOpen(it));
+  const leastWaitMs = moved.length > 0 || canSendersMove(host) ? 0 : UNLIKELY_MOVE_MS;
   const found = dropping.flatMap((outlet) =>
-    candidatesOf(outlet, others, earlier).flatMap((habit): ServiceResult | [] => {
-      const id = { signal: outlet.before.signal, name: habit.name };
-      const [key, drop] = [serviceKey(id), serviceDrop(host.policy, id, outlet.ids)];
+    quiet.flatMap((seen): ServiceResult | [] => {
+      const [{ signal, name }, key] = [seen, serviceKey(seen)];
       const { goneMs = host.nowMs, wasAway } = earlier.get(key) ?? {};
-      const pauseMs = habit.pauseMs ?? Infinity;
-      const isSeen = pool?.present?.has(key) === true || [...outlet.all.values()].some((it) => it.has(habit.name));
-      if (isSeen || drop >= 1 || pauseMs > REGULAR_MS || isProved(key)) return [];
-      const leastMs = Math.max(host.policy.windowMs, 1.5 * pauseMs);
-      if (others.length === 0 || others.some((it) => silentMs(it, key) < leastMs)) return [];
-      const result = { ...id, before: habit.rate, after: 0, goneMs, ...(wasAway && { wasAway }) };
-      const waitMs = quietMs({ habit, outlet, host, drop });
-      if (pool?.present === undefined || waitMs === Infinity) return { ...result, state: "unknown" };
-      return leastMs + host.nowMs - goneMs < waitMs
+      const habit = signal === outlet.before.signal && habitOf(seen, outlet, others, wasAway, moved.includes(key));
+      if (!habit) return [];
+      const missedMs = 1.5 * (habit.pauseMs ?? Infinity);
+      // It had stopped before this host was changed.
+      if (seen.quietMs < Math.max(host.policy.windowMs, missedMs) || seen.atMs + missedMs < takenMs(host)) return [];
+      const result = { signal, name, before: habit.rate, after: 0, goneMs, ...(wasAway && { wasAway }) };
+      const waitMs = quietMs({ habit, outlet, host, drop: serviceDrop(host.policy, seen, outlet.ids) });
+      if (waitMs === Infinity) return { ...result, state: "unknown" };
+      // The host to which it may have moved must have had time to report.
+      return seen.quietMs < Math.max(waitMs, leastWaitMs) || host.nowMs - goneMs < REPORT_DUE_MS
         ? { ...result, state: "awaited" }
         : { ...result, state: "silent", basis: "silence", drop: 1 };
     }),
@@ -53,42 +59,38 @@ export function vanishedServices(
   return [...lost, ...found];
 }
 
+const takenMs = ({ baseline, changedMs }: HostScene): number => baseline.takenMs ?? changedMs;
+
+const isSending = (seen: Sighting | undefined, { goneMs = 0 }: ServiceResult): boolean =>
+  seen !== undefined && seen.atMs > goneMs && seen.quietMs <= 1.5 * (seen.habit?.pauseMs ?? REGULAR_MS);
+
 /** Behind a local proxy, only a move or a further connection shows it. */
 function canSendersMove(host: HostScene): boolean {
   const had = (port: number): number => host.baseline.offered?.senders?.find((it) => it.port === port)?.local ?? 0;
   return (
     hasRemoteSenders(host) ||
-    host.check.services?.some((it) => it.wasAway === true || it.goneMs !== undefined) === true ||
+    host.check.services?.some((it) => it.wasAway === true) === true ||
     host.ledger.offered.ports?.some(({ port, local }) => local > had(port)) === true
   );
 }
 
-/** The host's own services that have left it, and those that only other hosts had. */
-function candidatesOf(
-  { before: { signal, services } }: Outlet,
+/**
+ * Undefined unless the service was regular on some host. The host's own services have their own rules until they have
+ * left it. One that has moved has only a short past on its new host.
+ */
+function habitOf(
+  { signal, name, habit }: Sighting,
+  outlet: Outlet,
   others: readonly ComparisonSamples[],
-  earlier: ReadonlyMap<string, ServiceResult>,
-): ServiceHabit[] {
-  const own = new Set(services.map(({ name }) => name));
-  return [
-    ...services.filter(({ name }) => earlier.get(serviceKey({ signal, name }))?.wasAway),
-    ...others.flatMap((it) => habitsOf(it, signal)).filter(({ name }) => !own.has(name)),
-  ];
-}
-
-const habitsOf = ({ baseline }: ComparisonSamples, signal: Signal): ServiceHabit[] =>
-  baseline.services?.groups.flatMap((it) => (it.signal === signal ? it.services : [])) ?? [];
-
-/** All checks of a wave ask the same comparison hosts. */
-const lastSeen = new WeakMap<ComparisonSamples["samples"], Map<string, number>>();
-
-/** For how long the host's reports have lacked the service. 0 if its counts are missing. */
-function silentMs({ samples }: ComparisonSamples, key: string): number {
-  const [first, last] = [samples[0], samples.at(-1)];
-  if (first === undefined || last?.services === undefined) return 0;
-  if (last.services.groups.length === 0 && last.exporters.some(({ sent }) => sent > 0)) return 0;
-  const seen =
-    lastSeen.get(samples) ?? new Map(samples.flatMap(({ atMs, services }) => keysIn(services).map((it) => [it, atMs])));
-  lastSeen.set(samples, seen);
-  return last.atMs - (seen.get(key) ?? first.atMs - first.windowMs);
+  wasAway: boolean | undefined,
+  hasMoved: boolean,
+): ServiceHabit | undefined {
+  const own = outlet.before.services.find((it) => it.name === name);
+  if (own !== undefined && wasAway !== true) return undefined;
+  // A comparison host reports often, so only its baseline still has its long past.
+  const groups = others.flatMap((it) => it.baseline.services?.groups.filter((one) => one.signal === signal) ?? []);
+  const compared = habit === null ? [] : groups.flatMap((it) => it.services.filter((one) => one.name === name));
+  const assumed = hasMoved && habit ? { ...habit, rate: habit.peakRate, pauseMs: REGULAR_MS / 2 } : undefined;
+  const best = [own, ...compared, habit, assumed].find((it) => it?.pauseMs != null);
+  return (best?.pauseMs ?? Infinity) <= REGULAR_MS ? (best ?? undefined) : undefined;
 }
