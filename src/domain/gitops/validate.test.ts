@@ -308,6 +308,12 @@ describe("each kind of mistake is reported with its code and line [G39]", () => 
     expect(places, JSON.stringify(issues)).toContain(`${issue?.file}:${issue?.line}`);
   });
 
+  test("an inventory is not blamed for the parameters of an invalid blueprint", () => {
+    const broken = blueprint("{parameters: {port: {type: integer}}, config: {a: ${env:X}}}");
+    const { issues } = validate({ ...broken, ...inventory("{entries: [{host: a, parameters: {port: 1}}]}") });
+    expect(new Set(issues.filter(isBlocking).map(({ file }) => file))).toEqual(new Set(["blueprints/x.yaml"]));
+  });
+
   test("a mistake in a single object causes no follow-on errors with other codes", () => {
     const alone = CASES.filter(([, code]) =>
       [

@@ -63,6 +63,9 @@ function checkRequired(
 export function checkInventory(revision: Revision, readDirectly: ReadonlySet<string>): Issue[] {
   const first = new Map<string, () => string>();
   const declarations = declarationsByName(revision);
+  // An invalid blueprint may declare any parameter, and has an issue of its own.
+  const hasInvalid = [...revision.declared].some((key) => key.startsWith("Blueprint/") && !revision.byName.has(key));
+  const mayBeRead = (name: string): boolean => hasInvalid || readDirectly.has(name);
   return locatedOf(revision, "Inventory").flatMap((located) =>
     located.object.spec.entries.flatMap((entry, index) => {
       const path = ["spec", "entries", index, "host"];
@@ -71,11 +74,11 @@ export function checkInventory(revision: Revision, readDirectly: ReadonlySet<str
       if (before === undefined) {
         // positions are looked up only on demand, because there may be very many entries
         first.set(host, () => `${located.file}:${located.document.valueAt(path).line}`);
-        return checkEntry(located, index, declarations, readDirectly);
+        return checkEntry(located, index, declarations, mayBeRead);
       }
       const message = `the host ${entry.host} already has an entry in ${before()}`;
       const twice = report(located, { code: "duplicate_entry", path, at: "value", message });
-      return [twice, ...checkEntry(located, index, declarations, readDirectly)];
+      return [twice, ...checkEntry(located, index, declarations, mayBeRead)];
     }),
   );
 }
@@ -98,13 +101,13 @@ function checkEntry(
   located: LocatedOf<"Inventory">,
   index: number,
   declarations: Declarations,
-  readDirectly: ReadonlySet<string>,
+  mayBeRead: (name: string) => boolean,
 ): Issue[] {
   return Object.entries(located.object.spec.entries[index]?.parameters ?? {}).flatMap(([name, value]) => {
     const path = ["spec", "entries", index, "parameters", name];
     const fitting = declarations.get(name);
     if (fitting === undefined) {
-      if (readDirectly.has(name)) return [];
+      if (mayBeRead(name)) return [];
       const near = closest(name, [...declarations.keys()]);
       const hint = near === undefined ? {} : { hint: `did you mean ${near}?` };
       const message = `${name} is neither declared nor read by a blueprint`;
