@@ -10,10 +10,10 @@ import type { Arrival } from "../../src/domain/data-flow/services/tally.ts";
 import type { UnavailableReason } from "../../src/domain/data-flow/summary.ts";
 
 /**
- * The held-out sets were written without reading the gate, and the hosts of the later two count by service.
+ * The held-out sets were written without reading the gate, and the hosts of the later three count by service.
  * `pipelines` has scrapes, Kafka, stored state and other sources than OTLP.
  */
-export type RecordingSet = "tuning" | "held-out" | "held-out-2" | "held-out-3" | "pipelines";
+export type RecordingSet = "tuning" | "held-out" | "held-out-2" | "held-out-3" | "held-out-4" | "pipelines";
 
 /** The counts by service that a collector sent. Each request has them by their index in `keys`. */
 export type RecordedCounts = {

@@ -1,6 +1,6 @@
 /**
  * Records the scorecard's scenarios with real collectors, in about 32 minutes. Needs Linux and Go. The set `pipelines`
- * takes 47 minutes, and also needs Prometheus, Java, Maven and systemd-journal-remote. `held-out-2` and `held-out-3`
+ * takes 47 minutes, and also needs Prometheus, Java, Maven and systemd-journal-remote. `held-out-2` to `held-out-4`
  * take an hour, with 22 minutes before the change, and need the first three.
  * - `--before 6 --after 9` sets the minutes before and after the change. The defaults are 12 and 17.
  * - `--missing` skips the scenarios that already have a recording.
@@ -26,6 +26,7 @@ import { MINUTE, type Scenario } from "./scenario.ts";
 import { HELD_OUT } from "./scenarios/held-out.ts";
 import { HELD_OUT_2 } from "./scenarios/held-out-2/all.ts";
 import { HELD_OUT_3 } from "./scenarios/held-out-3/all.ts";
+import { HELD_OUT_4 } from "./scenarios/held-out-4/all.ts";
 import { PIPELINES } from "./scenarios/pipelines.ts";
 import { REAL_BACKENDS } from "./scenarios/real-backends.ts";
 import { TUNING } from "./scenarios/tuning.ts";
@@ -42,15 +43,23 @@ const { values, positionals } = parseArgs({
   },
 });
 const [set, ...names] = positionals;
-if (set !== "tuning" && set !== "held-out" && set !== "held-out-2" && set !== "held-out-3" && set !== "pipelines")
+if (
+  set !== "tuning" &&
+  set !== "held-out" &&
+  set !== "held-out-2" &&
+  set !== "held-out-3" &&
+  set !== "held-out-4" &&
+  set !== "pipelines"
+)
   fail(
-    "usage: npm run scorecard:record -- tuning|held-out|held-out-2|held-out-3|pipelines [name…] [--missing] [--before N] [--after N] [--smoke]",
+    "usage: npm run scorecard:record -- tuning|held-out|held-out-2|held-out-3|held-out-4|pipelines [name…] [--missing] [--before N] [--after N] [--smoke]",
   );
 const all = {
   tuning: TUNING,
   "held-out": HELD_OUT,
   "held-out-2": HELD_OUT_2,
   "held-out-3": HELD_OUT_3,
+  "held-out-4": HELD_OUT_4,
   pipelines: [...PIPELINES, ...REAL_BACKENDS],
 }[set];
 const named = names.map((name) => all.find((it) => it.name === name) ?? fail(`${set} has no scenario "${name}"`));
