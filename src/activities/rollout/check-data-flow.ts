@@ -142,7 +142,7 @@ async function runChecks(db: Pool, scope: Scope, due: readonly DueCheck[]): Prom
   return batch;
 }
 
-type Known = { delivered: Batch["delivered"]; knownTo(it: Prepared): KnownServices & Pick<HostFacts, "untested"> };
+type Known = { delivered: Batch["delivered"]; knownTo: (it: Prepared) => KnownServices & Pick<HostFacts, "untested"> };
 
 /** What the rollout's other hosts have shown. */
 async function loadServices(db: Db, { row, nowMs }: Scope, prepared: readonly Prepared[]): Promise<Known> {

@@ -5,7 +5,14 @@ import { allowanceFor, exactTolerance, maxStepOf, measuredDrop } from "../gate/f
 import { volumeWindowMs } from "../gate/timing.ts";
 import { covers, fileRecords, ratio, sumOf } from "../ledger.ts";
 import type { FileLines, MovedFiles } from "../offered.ts";
-import { fileReceiversIn, isCountContinuous, lineCountOf, mayMissNewFiles, USUAL_LAG_MS, type LineCount } from "./line-count.ts";
+import {
+  fileReceiversIn,
+  isCountContinuous,
+  lineCountOf,
+  mayMissNewFiles,
+  USUAL_LAG_MS,
+  type LineCount,
+} from "./line-count.ts";
 import { outright, type Gauge, type Measure, type Notes } from "./rule.ts";
 import type { Scene } from "./scene.ts";
 
