@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";
+import { mentioning } from "../support/mentioning.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { APPROVED, helpersOf, must, UNGATED } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
@@ -69,8 +70,7 @@ async function change(batch: number, expected: object[] = [], policy: Policy = U
 }
 
 const shown = async () => (await readViews(database.pool, must(world.newest), new Date(world.clock.ms()))).api;
-const severity = async () =>
-  (await readFleetProblems(database.pool, null, new Date(world.clock.ms()))).problems[0]?.severity;
+const worst = async () => (await readFleetProblems(database.pool, null, new Date(world.clock.ms()))).problems[0];
 const standing = (batch: number) => [world.newest?.state, count({ batch })];
 const REFUSED = { outcome: "refused", code: "service_loss_not_accepted" };
 const TOTAL = { exporter: "debug", drop: "40%" };
@@ -278,10 +278,14 @@ test("a sender that moves between gateways behind a local proxy is not lost", as
 const local = (connections: number) => ({ ports: [{ port: 4317, local: connections, remote: 0, isLoopback: true }] });
 
 /** Its further services make h1 the canary. */
-function gatewayReport(host: Host, hasAudit: boolean): Partial<FlowSummary> {
+function gatewayReport(
+  host: Host,
+  hasAudit: boolean,
+  names = host.name === "h1" ? ["a", "b"] : [],
+): Partial<FlowSummary> {
   const report = reportOf(host, hasAudit, true);
   const group = must(report.services?.groups[0]);
-  const more = host.name === "h1" ? ["a", "b"].map((name) => ({ name, count: 30, pauseMs: 2_000 })) : [];
+  const more = names.map((name) => ({ name, count: 30, pauseMs: 2_000 }));
   return { ...report, services: { attributes: [], groups: [{ ...group, counts: [...group.counts, ...more] }] } };
 }
 
@@ -303,12 +307,12 @@ test.each([
   carrier = "back to h1";
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
-  expect(await severity()).toBe("critical");
+  expect((await worst())?.severity).toBe("critical");
   expect(await world.control("resume")).toMatchObject(REFUSED);
   carrier = "back to h2";
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["paused", [AUDIT]]);
-  expect(await severity()).toBe("error");
+  expect((await worst())?.severity).toBe("error");
   await accept("resume", { acceptLoss: [AUDIT] });
   await pass();
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual(["waiting_approval", []]);
@@ -332,6 +336,34 @@ test.each([
   if (next === "none") carrier = "h104";
   await pass(next === "none" ? 10 : 0);
   expect([world.newest?.state, (await shown()).services?.lost]).toEqual([state, state === "paused" ? [AUDIT] : []]);
+});
+
+test("a rollout waits while one of many changed hosts may be dropping a service, and dates its loss", async () => {
+  let carrier = "h6";
+  world = await World.create(database, { hosts: 6, hasFlow: true });
+  for (const host of world.hosts)
+    host.reports = () => {
+      // Their own services bring the other hosts into the first waves.
+      const more = host.name === "h6" ? [] : ["a", "b"].map((it) => `${it}-${host.name}`);
+      return { ...gatewayReport(host, host.name === carrier, more), offered: local(4) };
+    };
+  await world.commit({ sections: sectionsOf(100) });
+  await pass(12);
+  const waves = [
+    { name: "most", upTo: 5 },
+    { name: "last", upTo: "100%", approval: "required" as const },
+  ];
+  await change(ONLY_AUDIT, [TOTAL], { waves });
+  expect(standing(ONLY_AUDIT)).toEqual(["waiting_approval", 5]);
+  expect((await worst())?.action.control).toBe("approve");
+  const movedMs = world.clock.ms();
+  carrier = "h2";
+  await pass(4);
+  expect(await worst()).toMatchObject({ evidence: [mentioning("audit")], action: { control: null } });
+  await accept("approve");
+  await pass(12);
+  expect(standing(ONLY_AUDIT)).toEqual(["paused", 5]);
+  expect(Math.abs(((await worst())?.sinceMs ?? 0) - movedMs)).toBeLessThanOrEqual(60_000);
 });
 
 test("the last gateway behind a local proxy may stay idle, once the others have its traffic", async () => {

@@ -81,6 +81,8 @@ export type Details = {
   complaint?: { type: Complaint["type"]; counter?: string; isSilent: boolean } | undefined;
   /** The first `names` of `count` services. `exporter`: the others still get them. */
   services?: { names: string[]; count: number; exporter?: string | undefined } | undefined;
+  /** When a silence began. It becomes a finding only minutes later. */
+  beganMs?: number;
   files?: { path: string; count: number } | undefined;
   /** Both are changes: -0.38 is 38% less. */
   forecast?: { expected: number; measured: number; margin: number; on: "canary" | "this host" } | undefined;

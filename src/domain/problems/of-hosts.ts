@@ -175,9 +175,11 @@ function describeTroubles(first: Trouble, all: readonly Trouble[]): Pick<Problem
   const own = lost.length > 0 ? lost : all;
   const signals = listText(SIGNALS.filter((signal) => own.some((it) => it.site.signal === signal)));
   const share = sumOf(own, (it) => it.share) / own.length;
+  // With a full queue or none, the senders get the error and may retry.
+  const isDropped = site.kind === "exporter" && lost.every(({ queueFill }) => (queueFill ?? 1) < 0.5);
   const effect =
     lost.length > 0
-      ? `${VERBS[site.kind]} ${share === 1 && site.kind === "exporter" ? "any" : shareText(share)} of its ${signals}`
+      ? `${VERBS[site.kind]} ${share === 1 && site.kind === "exporter" ? "any" : shareText(share)} of its ${signals}${isDropped ? ", and drops them" : ""}`
       : `${share === 1 ? "cannot send" : "is behind with"} its ${signals}, and queues them`;
   const fill = all.reduce((most, it) => Math.max(most, it.queueFill ?? 0), 0);
   return {

@@ -68,7 +68,10 @@ function causeOf(it: StoppedRollout, signs: Signs): Cause {
   if (state === "waiting_approval")
     return {
       headline: `Wave ${waiting?.name ?? ""} needs ${waiting?.approval === "two_person" ? "the approval of two people" : "approval"}`,
-      evidence: it.isUngated ? ["the policy has no data flow gate, so nothing stops a loss on the next hosts"] : [],
+      evidence: [
+        ...(it.isUngated ? ["the policy has no data flow gate, so nothing stops a loss on the next hosts"] : []),
+        ...(it.vanished === undefined ? [] : [`${it.vanished}; a changed host may be dropping them`]),
+      ],
     };
   if (isFinalState(state)) return ofEnded(it, signs);
   const { threshold, data_flow: flow, no_evidence: lack, ...others } = holds;
@@ -195,6 +198,10 @@ function ofCheck(
   const evidence = [
     error,
     !keeps && "this was measured before the revert",
+    host.isReverted &&
+      check.strands !== undefined &&
+      `the revert left data unsent on the host's disk; a fix that keeps exporter ${check.strands} and its storage sends it`,
+    stops[0]?.details?.because === "is_back" && "it is delivered again, but only by hosts without the change",
     keeps && stops[0] && reasonOf(stops[0]).replace(/^; |^ \((.*)\)$/, "$1"),
     !host.isReverted && host.state !== "backend" && `${printableName(host.hostName)} still has the change${returns}`,
   ];
@@ -203,6 +210,6 @@ function ofCheck(
     evidence: evidence.filter((it) => typeof it === "string").filter(Boolean),
     share: Math.max(0, ...losses.map((it) => (isServiceLoss(it) ? 0.5 : it.isTotal ? 1 : lostShare(it)))),
     ...(isLive && losses.length > 0 && { severity: "critical" }),
-    ...(stops.length > 0 && { sinceMs: Math.min(...stops.map((it) => it.sinceMs)) }),
+    ...(stops.length > 0 && { sinceMs: Math.min(...stops.map((it) => it.details?.beganMs ?? it.sinceMs)) }),
   };
 }

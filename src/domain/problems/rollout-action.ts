@@ -27,6 +27,7 @@ const BEFORE_CONTINUING = {
   open: "wait until the data flow of the updated hosts is measured, which usually takes a minute or two",
   failing: "do not continue the rollout until its updated hosts deliver their data",
   offline: "do not continue the rollout while all its updated hosts are offline or hang",
+  vanished: "wait until that service sends again; otherwise the rollout is held within minutes",
 };
 
 const FIX = "commit a fix, or revert the commit";
@@ -40,12 +41,16 @@ function todoOf({ isDecided, notRolledBack, control: view, groups }: StoppedRoll
 export function actionOf(it: StoppedRollout, signs: Signs): Action {
   const [{ holds, updated }, { primary }, todo] = [it.control, advise(it.control, signs), todoOf(it)];
   if (signs.strands !== undefined && advise(it.control, { ...signs, strands: undefined }).primary === "rollback")
-    return advice(`commit a fix that keeps exporter ${signs.strands}; a rollback would abandon its queue on disk`);
+    return advice(
+      `commit a fix that keeps exporter ${signs.strands} and its storage; a rollback would abandon its queue on disk`,
+    );
   if (signs.flow === "tolerated" || (signs.flow === "harmful" && primary === null))
     return advice(`unless this is intended, ${FIX}`);
   if (primary === null && advise(it.control, { ...signs, flow: undefined }).primary !== null)
     return advice(
-      BEFORE_CONTINUING[signs.flow === "open" || signs.flow === "offline" ? signs.flow : "failing"],
+      BEFORE_CONTINUING[
+        signs.flow === "open" || signs.flow === "offline" || signs.flow === "vanished" ? signs.flow : "failing"
+      ],
       `myrctl status ${it.fleet}`,
     );
   if (primary === null || primary === "pause" || primary === "skip-window") return advice(withoutControl(it, signs));

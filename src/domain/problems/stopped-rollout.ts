@@ -24,6 +24,8 @@ export type StoppedRollout = RolloutRef &
     sinceMs: number;
     total: number;
     isUngated?: boolean;
+    /** See `FlowCheck`. */
+    vanished?: string | undefined;
     /** A user has ended it. */
     isDecided: boolean;
     endedBy: { reason: string } | null;

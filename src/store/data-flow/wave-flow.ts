@@ -35,7 +35,7 @@ export async function readDoubts(
   { fleet, n, holds }: RolloutName & Pick<RolloutRow, "holds">,
 ): Promise<Doubts[]> {
   const { rows } = await db.query<Doubts>(
-    `select v.k, x.outage, x.unconfirmed, x."byRate", x.lost, x.example, x.suspect, x.reverting, ${WAVE_SIZE} as size,
+    `select v.k, x.outage, x.unconfirmed, x."byRate", x.lost, x.example, x.suspect, x."hasVanished", x.reverting, ${WAVE_SIZE} as size,
         'data_flow' = any(v.waived_gates) as "isWaived",
         x.unconfirmed > 0 and exists (select from flow_checks where (fleet, n, wave) = ($1, $2, v.k) and state = 'passed') as "hasPassed"
        from (select f.wave, (array_agg(${headlineIn("f")} order by f.offered_at, f.host) filter (where f.state = 'backend'))[1] as outage,
@@ -46,6 +46,7 @@ export async function readDoubts(
                  count(*) filter (where f.state = 'unconfirmed' and f.status->>'cause' = 'rate')::int as "byRate",
                  count(*) filter (where f.state = 'unconfirmed' and f.status->>'cause' in ('lost', 'next_fleet'))::int as lost,
                  count(*) filter (where f.state = 'suspect')::int as suspect,
+                 bool_or(f.state = 'suspect' and f.status ? 'vanished') as "hasVanished",
                  count(*) filter (where f.state = 'regressed' and a.phase not in ('pending', 'failed', 'rolled_back', 'cancelled'))::int as reverting
                from flow_checks f ${CURRENT_ATTEMPT} ${ITS_TARGET}
               where f.fleet = $1 and f.n = $2 and f.state in ('backend', 'unconfirmed', 'suspect', 'regressed') and f.due_at is not null

@@ -77,7 +77,18 @@ async function areUpdatedOffline(db: Db, { fleet, n }: RolloutDetail): Promise<b
   return rowCount === 1;
 }
 
-async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Pick<StoppedRollout, "flow" | "hosts">> {
+async function readVanished(db: Db, { fleet, n }: RolloutDetail): Promise<string | undefined> {
+  const { rows } = await db.query<{ says: string }>(
+    `select status->>'vanished' as says from flow_checks
+      where fleet = $1 and n = $2 and state = 'suspect' and due_at is not null and status ? 'vanished' limit 1`,
+    [fleet, n],
+  );
+  return rows[0]?.says;
+}
+
+type Flow = Pick<StoppedRollout, "flow" | "hosts" | "vanished">;
+
+async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Flow> {
   const hasChanged = it.counts.succeeded + it.counts.health_wait > 0;
   if (it.kind !== "change" || !hasChanged || (it.ending !== null && it.finishedAt === null)) return { hosts: [] };
   const observed = it.policy.dataFlow === undefined ? await readObserved(db, it) : [];
@@ -85,6 +96,8 @@ async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Pick<
   if (hosts.length > 0) return { flow: hosts[0]?.verdict, hosts };
   if (it.state !== "waiting_approval" && it.state !== "paused") return { hosts };
   if (it.state === "waiting_approval" && (await areUpdatedOffline(db, it))) return { flow: "offline", hosts };
+  const vanished = it.state === "waiting_approval" ? await readVanished(db, it) : undefined;
+  if (vanished !== undefined) return { flow: "vanished", vanished, hosts };
   const delivery = known === undefined ? await readRolloutDelivery(db, it) : known.delivery;
   return { flow: delivery?.verdict === "losing" ? "failing" : observed[0]?.verdict, hosts };
 }
@@ -104,7 +117,7 @@ export async function needsUser(db: Db, it: StoppedRollout): Promise<boolean> {
 }
 
 export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Promise<StoppedRollout> {
-  const { flow, hosts } = await readFlow(db, it, known);
+  const { flow, hosts, vanished } = await readFlow(db, it, known);
   const { fleet, n, state, reason, control, endedBy, waves } = it;
   const hasStopped = state === "paused" || (isFinalState(state) && state !== "succeeded");
   const askedAt = state === "waiting_approval" ? waves.find((wave) => wave.state === state)?.askedAt : undefined;
@@ -123,6 +136,7 @@ export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Pro
     hasFailedCheck: waves.some(({ analysis }) => analysis?.some((one) => one.state === "failed") === true),
     lacksLeader: it.promotion?.status === "no_evidence",
     flow,
+    vanished,
     ...(it.holds.data_flow?.flow === "no_evidence" && { failedBefore: await readFailedBefore(db, it) }),
     isUngated: it.policy.dataFlow === undefined,
     groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),

@@ -111,7 +111,9 @@ async function showEvidence(
   const trouble = graphs?.groups.find(({ runs, answer }) => runs === "desired" && isTrouble(answer))?.answer;
   const warning = delivery?.verdict === "losing" ? delivery.message : trouble?.message;
   if (warning !== undefined)
-    context.io.err(`Warning: ${plain(warning)}. To stop the rollout, run: myrctl pause ${name}`);
+    context.io.err(
+      `Warning: ${plain(warning)}.${rollout?.state === "paused" ? "" : ` To stop the rollout, run: myrctl pause ${name}`}`,
+    );
   else if (delivery !== undefined) say(`Delivery: ${delivery.message}`);
   for (const { message } of rollout?.forecasts ?? []) say(`Effect on ${message}`);
 }

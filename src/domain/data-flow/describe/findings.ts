@@ -94,6 +94,7 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   service_unseen: (it) => {
     if (it.because === "turned_off") return "the host no longer counts by service";
     if (it.because === "stopped") return "the collector's counts by service do not reach the updater";
+    if (it.because === "vanished") return `${it.names} ${it.has} lately sent no ${it.signal} through any host`;
     return `no ${it.signal} of ${it.names} seen since the change`;
   },
   component_complains: ({ id, complaint }) =>

@@ -25,8 +25,10 @@ export function decide(at: Case): FlowCheck {
   const [{ check, nowMs }, next] = [at, awaitServices(at, stateOf(at))];
   const [suspects, compared] = [all(at, "suspect"), all(at, "compare")];
   const isWaiting = suspects.length + compared.length > 0 && next.state !== "regressed";
+  const vanished = all(at, "await").find(({ details }) => details?.because === "vanished");
   return {
     ...next,
+    vanished: vanished && describeFinding(vanished),
     findings:
       next.state === "unconfirmed"
         ? at.findings.toSorted((a, b) => Number(b.action === "hold") - Number(a.action === "hold"))

@@ -79,6 +79,8 @@ export type Fault = { key: string; says: string; allowances: Allowance[] };
 export type FlowCheck = {
   /** The exporter whose queued data a rollback of the host would leave unsent on its disk. */
   strands?: string | undefined;
+  /** Names the services that have gone quiet on all hosts, while the check waits to see whether this host drops them. */
+  vanished?: string | undefined;
   /** The deciding one comes first. Absent until the check has run, and in rows up to 0.5.0: see `findingsOf`. */
   findings?: GateFinding[];
   state: FlowState;

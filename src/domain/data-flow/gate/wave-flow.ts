@@ -30,6 +30,8 @@ export type Doubts = {
   /** The first of the unconfirmed hosts, preferring one with a loss. */
   example: { hostName: string; says: string; cause?: DoubtCause | null } | null;
   suspect: number;
+  /** Some host may be dropping a service that has gone quiet on all hosts. */
+  hasVanished?: boolean;
   /** Regressed hosts whose revert has not ended. */
   reverting: number;
   hasPassed: boolean;
@@ -48,7 +50,9 @@ export function decideOnDoubts(it: Doubts, threshold: Threshold): GateVerdict {
     return { is: "hold", flow, reason: `${example.says}; seen on ${printableName(example.hostName)}${more}` };
   }
   // In a large wave, a few hosts are suspect at any time.
-  return reverting > 0 || suspect * 3 >= size ? { is: "wait", untilMs: null } : { is: "pass" };
+  return reverting > 0 || suspect * 3 >= size || it.hasVanished === true
+    ? { is: "wait", untilMs: null }
+    : { is: "pass" };
 }
 
 /** Facts about the hosts that run the wave's change. */

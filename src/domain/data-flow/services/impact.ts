@@ -21,6 +21,8 @@ const LABELS: Readonly<Record<ServiceState, string>> = {
   delivered: "Seen since the change",
 };
 
+const IS_BACK = "Was silent; now only on unchanged hosts";
+
 /** Rates are sums over `hosts`. */
 export type ServiceRow = Pick<ServiceResult, "signal" | "name" | "state" | "before" | "after"> & {
   label: string;
@@ -68,7 +70,7 @@ export function serviceRows(results: readonly HostResult[], common: readonly Com
     const { signal, name, state } = shown;
     const rates: Rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
     const shifted = state === "delivered" && rates.isShifted && "Seen; the host's input has changed";
-    const label = shown.isBack === true ? "Was silent; now only on unchanged hosts" : shifted || LABELS[state];
+    const label = shown.isBack === true ? IS_BACK : shifted || LABELS[state];
     return { signal, name, state, label, ...rates };
   });
   return rows.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0) || (a.name < b.name ? -1 : 1));
@@ -111,12 +113,16 @@ export function describeImpact(
   const less = compared
     .filter((it) => it.state === "delivered" && it.isLess && keptOf(it) < NOTABLE)
     .toSorted((a, b) => keptOf(a) - keptOf(b));
-  const missing = GROUPS.flatMap(([label, states]) =>
-    sentence(
-      label,
-      compared.filter((it) => states.includes(it.state)),
+  const { back = [], others = [] } = Object.groupBy(compared, (it) => (it.label === IS_BACK ? "back" : "others"));
+  const missing = [
+    ...sentence(IS_BACK, back),
+    ...GROUPS.flatMap(([label, states]) =>
+      sentence(
+        label,
+        others.filter((it) => states.includes(it.state)),
+      ),
     ),
-  );
+  ];
   const hosts =
     counted < checked ? `${counted} of ${plural(checked, "changed host")}` : plural(counted, "changed host");
   const absent = lost.filter((name) => !rows.some((it) => it.name === name));

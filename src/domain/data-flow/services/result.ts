@@ -45,6 +45,8 @@ export type ServiceResult = {
   wasAway?: true;
   /** Since when the check knows that no other host has it either. See `vanishedServices`. */
   goneMs?: number;
+  /** When it last sent before that. */
+  seenMs?: number;
   /** After that loss, it sends again through a host that proves nothing. */
   isBack?: boolean;
 };

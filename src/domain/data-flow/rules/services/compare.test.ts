@@ -332,7 +332,7 @@ test("a service that has moved away is delivered as soon as it returns", () => {
   const isAway = (ms: number) => ms > 0 && ms <= 10 * MINUTE;
   const traffic: Traffic = (ms) => (ms <= 0 ? LOCAL : isAway(ms) ? THINNED : { ...THINNED, audit: 180 });
   const other: Traffic = (ms) => (isAway(ms) ? LOCAL : { shop });
-  expect(outcome(traffic, { ...TOTAL, other, minutes: 13 })).toBe("passed delivered");
+  expect(outcome(traffic, { ...TOTAL, other, minutes: 11 })).toBe("passed delivered");
 });
 
 test("missing counts are no lower rate", () => {

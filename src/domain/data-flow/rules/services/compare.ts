@@ -2,7 +2,7 @@
 import { MIN_ITEMS } from "../../gate/baseline.ts";
 import type { ComparisonSamples } from "../../gate/comparison-hosts.ts";
 import { measuredDrop, serviceDrop } from "../../gate/flow-policy.ts";
-import { covers, sumOf } from "../../ledger.ts";
+import { covers, sumOf, type Totals } from "../../ledger.ts";
 import type { HostScene } from "../scene.ts";
 import { lacksName, LEVEL_MS, rateOf, type ServiceHabit } from "../../services/baseline.ts";
 import type { LastSeen } from "../../services/last-seen.ts";
@@ -278,19 +278,20 @@ function evaluateAmount(count: number, at: Case): Verdict {
     (outlet.mayThin && (!hasRemoteSenders(host) || host.ledger.total.signals[outlet.before.signal].filtered >= least));
   const isDue = host.age === "current" && covers(ms, Math.max(quietMs(at), habit.isEven ? 0 : LEVEL_MS));
   // A few items do not end a silence that has held the rollout.
-  const isLow = (): boolean => recentCount(at) < (tolerated * habit.lowRate * at.kept * host.ledger.recent.ms) / 1000;
-  const stays = earlier?.basis !== undefined && isLow();
+  const isLowIn = (part: Totals): boolean => countIn(part, at) < (tolerated * habit.lowRate * at.kept * part.ms) / 1000;
+  const stays = earlier?.basis !== undefined && isLowIn(host.ledger.recent);
   // The count since the change includes the time that it was away.
-  if (earlier?.wasAway && !isLow()) return { state: "delivered" };
+  const lately = (): Totals => host.ledger.window(Math.max(60_000, 2 * (habit.pauseMs ?? 0))).total;
+  if (earlier?.wasAway && !stays && !isLowIn(lately())) return { state: "delivered" };
   if (count >= least || least < MIN_ITEMS || !mayFall || !(earlier?.basis === undefined ? isDue : stays))
     return { state: "delivered" };
   if (hasMoved(at, habit.rate * at.kept)) return { state: "moved" };
   return { state: "fell", basis: isProved ? "host" : "silence", drop: measuredDrop(count, usual) };
 }
 
-const recentCount = ({ habit, outlet, host }: Case): number =>
+const countIn = ({ samples }: Totals, { habit, outlet }: Case): number =>
   sumOf(
-    host.ledger.samples.flatMap((it) => it.services?.groups ?? []),
+    samples.flatMap((it) => it.services?.groups ?? []),
     ({ signal, exporters, counts }) =>
       signal === outlet.before.signal && exporters.some((id) => outlet.ids.includes(id))
         ? (counts.find((it) => it.name === habit.name)?.count ?? 0)

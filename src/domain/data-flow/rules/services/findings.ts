@@ -36,7 +36,10 @@ export const lostServices =
             measured: items("after"),
           });
         },
-        explain: () => ({ details: detailsOf(own), allowances: lostOf(own).map(allowanceOf) }),
+        explain: ({ total }) => {
+          const beganMs = Math.min(...own.map((it) => it.seenMs ?? total.endMs - total.ms));
+          return { details: { ...detailsOf(own), beganMs }, allowances: lostOf(own).map(allowanceOf) };
+        },
       };
     });
 
@@ -49,7 +52,8 @@ export function unseenServices({ services = [], ledger, check, policy, nowMs }: 
   if (unseen.length > 0 && ledger.sum?.services === undefined)
     return [{ site: COLLECTOR, details: { because: "turned_off" }, action: "none" }];
   return [...Map.groupBy(unseen, (it) => it.signal)].map(([signal, own]) => {
-    const awaited = own.filter(({ state }) => state === "awaited");
+    const all = own.filter(({ state }) => state === "awaited");
+    const awaited = all.some((it) => it.goneMs !== undefined) ? all.filter((it) => it.goneMs !== undefined) : all;
     const site = { ...COLLECTOR, signal };
     return awaited.length > 0
       ? { site, details: detailsOf(awaited), action: "await" }

@@ -47,7 +47,15 @@ export function vanishedServices(
       const missedMs = 1.5 * (habit.pauseMs ?? Infinity);
       // It had stopped before this host was changed.
       if (seen.quietMs < Math.max(host.policy.windowMs, missedMs) || seen.atMs + missedMs < takenMs(host)) return [];
-      const result = { signal, name, before: habit.rate, after: 0, goneMs, ...(wasAway && { wasAway }) };
+      const result = {
+        signal,
+        name,
+        before: habit.rate,
+        after: 0,
+        goneMs,
+        seenMs: seen.atMs,
+        ...(wasAway && { wasAway }),
+      };
       const waitMs = quietMs({ habit, outlet, host, drop: serviceDrop(host.policy, seen, outlet.ids) });
       if (waitMs === Infinity) return { ...result, state: "unknown" };
       // The host to which it may have moved must have had time to report.
