@@ -94,7 +94,8 @@ export class Host implements Destination {
   readUntil(end: number, seed: string): Promise<void> {
     const { fastEveryMs } = FLOW_TIMING;
     return repeat(this.started + randomOf(seed)() * fastEveryMs, end, fastEveryMs, async () => {
-      const reading = await this.#read();
+      // A name that was cut from the metrics page would keep that whole page in memory.
+      const reading = structuredClone(await this.#read());
       this.recording.readings.push({ atMs: Date.now(), reading });
     });
   }

@@ -15,7 +15,7 @@ import { harmOf } from "./truth.ts";
 export const FULL = { beforeMs: 12 * MINUTE, afterMs: 17 * MINUTE, drainMs: 40_000, poolCountMs: MINUTE };
 export const SMOKE = { beforeMs: 20_000, afterMs: 30_000, drainMs: 10_000, poolCountMs: 10_000 };
 /** Collectors start one after another, so that they do not compete for the CPU. */
-const STAGGER_MS = 1_210;
+const STAGGER_MS = 2_210;
 /** Senders give up after 10 seconds. A slower restart would lose data that the change did not lose. */
 const SLOWEST_RESTART_MS = 8_000;
 
