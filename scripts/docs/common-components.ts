@@ -38,7 +38,9 @@ const isBuilt = (section: ComponentSection, type: string): boolean =>
 
 /** The types in the recordings, and the processors among them that have published counts. */
 function readEvidence(): Record<"recorded" | "counted", Set<string>> {
-  const all = (["tuning", "held-out", "held-out-2", "held-out-3", "pipelines"] as const).flatMap(readRecordings);
+  const all = (["tuning", "held-out", "held-out-2", "held-out-3", "held-out-4", "pipelines"] as const).flatMap(
+    readRecordings,
+  );
   const used = all.flatMap(({ before, after }) => [before, after].flatMap(usedComponents));
   const counts = all
     .flatMap((it) => it.canary.readings)

@@ -11,7 +11,7 @@ import {
 import { withSharedBaseline, withSharers, type Sharer } from "../../src/domain/data-flow/rules/shared-sources.ts";
 import type { FlowSample } from "../../src/domain/data-flow/summary.ts";
 import { topologyOf } from "../../src/domain/data-flow/topology.ts";
-import { linksBetween, sharedReceivers, type Wired } from "../../src/domain/flow-graph/links.ts";
+import { linksBetween, sharedReceivers, unreadAfter, type Wired } from "../../src/domain/flow-graph/links.ts";
 import { structureOf, type Structure } from "../../src/domain/flow-graph/structure.ts";
 import type { Recording } from "./recording.ts";
 import { ReplayedHost } from "./replayed-host.ts";
@@ -50,7 +50,8 @@ export class LinkedHosts {
       touches(change, it),
     );
     const running = changeBetween(topologyOf(next.config), topologyOf(next.config), true);
-    this.change = { ...change, next: this.readers.map((_, at) => ({ host: String(at), links, running })) };
+    const unread = unreadAfter(structureIn(before), structureIn(after), [structureIn(next.config)]);
+    this.change = { ...change, unread, next: this.readers.map((_, at) => ({ host: String(at), links, running })) };
   }
 
   addBaselines(baseline: Baseline, own: readonly FlowSample[]): Baseline {

@@ -17,6 +17,7 @@ const RECORDINGS = {
   "held-out": readRecordings("held-out"),
   "held-out-2": readRecordings("held-out-2"),
   "held-out-3": readRecordings("held-out-3"),
+  "held-out-4": readRecordings("held-out-4"),
   pipelines: readRecordings("pipelines"),
 };
 
@@ -176,7 +177,7 @@ test("no prediction of plan is false, and its declarations end the predicted sto
     clear: ["passed"],
     unknown: outcomes,
   };
-  const all = (["tuning", "held-out", "held-out-2", "held-out-3", "pipelines"] as const)
+  const all = (["tuning", "held-out", "held-out-2", "held-out-3", "held-out-4", "pipelines"] as const)
     .flatMap((set) => resultsOf(set))
     .flatMap((it) =>
       Object.entries(predict(it)).map(([input, gate = expect.fail(it.name)]) => {
@@ -201,13 +202,13 @@ test("no prediction of plan is false, and its declarations end the predicted sto
 });
 
 test("the published scorecard is current [C9]", async () => {
-  const sets = ["tuning", "held-out", "held-out-2", "held-out-3"] as const;
+  const sets = ["tuning", "held-out", "held-out-2", "held-out-3", "held-out-4"] as const;
   const row = (title: string, cell: (score: ReturnType<typeof scoreOf>) => string | number) => [
     title,
     ...sets.map((set) => cell(scoreOf(resultsOf(set)))),
   ];
   const summary = table(
-    ["", "tuning set", "first held-out set", "second held-out set", "third held-out set"],
+    ["", "tuning set", "first held-out set", "second held-out set", "third held-out set", "fourth held-out set"],
     [
       row("Harmful changes stopped", (it) => `${it.harmful - it.missed.length} of ${it.harmful}`),
       row("Of those, reverted", (it) => it.reverted.length),
@@ -226,16 +227,19 @@ test("the published scorecard is current [C9]", async () => {
   await expect(page).toMatchFileSnapshot(PAGE);
 });
 
-test.each(["held-out-2", "held-out-3"] as const)("%s has enough changes of both kinds for its figures", (set) => {
-  const { harmful, harmless, total, ...wrong } = scoreOf(resultsOf(set));
-  const of = (count: number, all: number): string => `${count} of ${all} (${((100 * count) / all).toFixed(1)}%)`;
-  console.log(
-    [
-      `Total losses that passed: ${of(wrong.missedTotal.length, total)}; goal: none`,
-      `Harmful changes stopped: ${of(harmful - wrong.missed.length, harmful)}; goal: 90%`,
-      `Harmless changes held: ${of(wrong.wronglyHeld.length, harmless)}; goal: at most 10%`,
-      `Harmless changes reverted: ${of(wrong.wronglyReverted.length, harmless)}; goal: none`,
-    ].join("\n"),
-  );
-  expect(Math.min(harmful, harmless)).toBeGreaterThanOrEqual(30);
-});
+test.each(["held-out-2", "held-out-3", "held-out-4"] as const)(
+  "%s has enough changes of both kinds for its figures",
+  (set) => {
+    const { harmful, harmless, total, ...wrong } = scoreOf(resultsOf(set));
+    const of = (count: number, all: number): string => `${count} of ${all} (${((100 * count) / all).toFixed(1)}%)`;
+    console.log(
+      [
+        `Total losses that passed: ${of(wrong.missedTotal.length, total)}; goal: none`,
+        `Harmful changes stopped: ${of(harmful - wrong.missed.length, harmful)}; goal: 90%`,
+        `Harmless changes held: ${of(wrong.wronglyHeld.length, harmless)}; goal: at most 10%`,
+        `Harmless changes reverted: ${of(wrong.wronglyReverted.length, harmless)}; goal: none`,
+      ].join("\n"),
+    );
+    expect(Math.min(harmful, harmless)).toBeGreaterThanOrEqual(30);
+  },
+);
