@@ -86,7 +86,7 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   memory_grew: (it) => `memory grew from ${memoryText(it.expected)} to ${memoryText(it.measured)}`,
   service_silent: (it) =>
     it.because === "vanished" || it.because === "is_back"
-      ? `${it.names} stopped sending ${it.signal}${it.because === "is_back" ? " for a while" : ""} during this change${it.before}`
+      ? `${it.names} disappeared from all hosts' counts of ${it.signal}${it.because === "is_back" ? " for a while" : ""} during this change${it.before}`
       : `${it.names} ${it.has} sent no ${it.signal}${it.services?.exporter ? ` to ${it.services.exporter}` : ""}${it.because === "shifted" ? " through this host" : ""} since this change${it.before}`,
   service_unnamed: (it) =>
     `no ${it.signal} have had the name of ${it.names} since this change, and ${it.evidence === "count" ? "unnamed" : "unnamed or newly named"} ${it.signal} have appeared instead`,
@@ -94,7 +94,7 @@ const SENTENCES: Record<RuleName, (it: ReturnType<typeof partsOf>) => string> = 
   service_unseen: (it) => {
     if (it.because === "turned_off") return "the host no longer counts by service";
     if (it.because === "stopped") return "the collector's counts by service do not reach the updater";
-    if (it.because === "vanished") return `${it.names} ${it.has} lately sent no ${it.signal} through any host`;
+    if (it.because === "vanished") return `no host has lately reported ${it.signal} of ${it.names}`;
     return `no ${it.signal} of ${it.names} seen since the change`;
   },
   component_complains: ({ id, complaint }) =>
@@ -143,7 +143,7 @@ export function describeFinding(finding: Finding, address?: string): string {
     it.because === "shifted" && "other hosts get more of it, so a sender may have moved",
     it.because === "vanished" &&
       it.rule === "service_silent" &&
-      "a sender may have moved to a changed host that drops its data, and no changed host has delivered it",
+      "its sender may have moved to a changed host that drops its data, or its host may have stopped reporting",
     it.because === "is_back" && "only hosts without the change deliver that data now, and a changed host may drop it",
     it.compared,
   ];
