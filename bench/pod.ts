@@ -28,7 +28,7 @@ async function replacePods(world: World): Promise<Times[]> {
   const deleting = kubectl(`-n otel delete pod ${old.slice(0, AT_ONCE).join(" ")}`);
   const newPods = async (): Promise<Pod[]> =>
     (await world.cluster.pods("otel", "gateway")).filter(({ metadata }) => !old.includes(metadata.name));
-  const pods = await until("the new pods exist", async () => {
+  const pods = await eventually("the new pods exist", async () => {
     const created = await newPods();
     return created.length === AT_ONCE && created;
   });
