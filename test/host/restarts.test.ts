@@ -1,6 +1,7 @@
 /** What the updater does so that a restart with queues on disk loses nothing. */
 import { describe, it } from "vitest";
 import type { Schemas } from "../../src/client/client.ts";
+import { isFull } from "../../src/domain/data-flow/queue.ts";
 import type { Host } from "./support/host.ts";
 import { startSenders, tally } from "./support/numbered-records.ts";
 import { api, until } from "./support/server.ts";
@@ -49,21 +50,32 @@ describe.skipIf(cannotBoot).concurrent("the starter", () => {
     await test.expect.poll(left, PATIENT).toBe("");
   });
 
-  it("reports the lines that a restart drops while the queue is full", async (test) => {
-    const { host, changes, shrinkQueues } = await starterHost(test, "full");
+  it("is not restarted while its queue is full, and reports the lines that a rollback drops then", async (test) => {
+    const { host, changes, shrinkQueues, holdChange } = await starterHost(test, "full");
     const { uid } = await host.collector(() => true);
-    const logsQueue = async () => {
+    const loss = async () => (await api<{ queueLoss?: object }>(`/agents/${uid}`)).queueLoss;
+    const hasFullQueue = async () => {
       const { current } = await api<Schemas["AgentFlow"]>(`/agents/${uid}/flow`);
-      return current?.rates.exporters.find(({ signal }) => signal === "logs");
+      return current?.rates.exporters.some((it) => it.signal === "logs" && isFull(it));
     };
     await shrinkQueues();
-    startSenders(test, host, 100);
+    const senders = startSenders(test, host, 100);
     await delivers(host);
 
     await setBackend(host, "down");
-    await test.expect.poll(async () => (await logsQueue())?.failed, PATIENT).toBeGreaterThan(0);
-    await changes["configuration change"]();
-    const loss = async () => (await api<{ queueLoss?: object }>(`/agents/${uid}`)).queueLoss;
+    await test.expect.poll(hasFullQueue, PATIENT).toBe(true);
+    const held = await holdChange();
+    test.expect(held.rollout).toMatchObject({ state: "paused", holds: { data_flow: {} } });
+    const sent = await senders.stop();
+    await setBackend(host, "up");
+    await held.succeeds();
+    await test.expect.poll(() => tally(host, sent).lost, PATIENT).toMatchObject({ file: 0 });
+    test.expect(await loss()).toBeUndefined();
+
+    await setBackend(host, "down");
+    startSenders(test, host, 100);
+    await test.expect.poll(hasFullQueue, PATIENT).toBe(true);
+    await changes.rollback();
     await test.expect.poll(loss, PATIENT).toMatchObject({ hosts: 1, items: null, isCertain: false });
   });
 });

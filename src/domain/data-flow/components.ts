@@ -1,6 +1,6 @@
 /** What a component's settings say about its counters: when they move, and whether they prove a delivery. */
 import type { Blindness } from "../collector/catalog/columns.ts";
-import { durationAt, listAt, settingAt, textsAt, usedComponents } from "../collector/config.ts";
+import { durationAt, listAt, pipelinesOf, settingAt, textsAt, usedComponents } from "../collector/config.ts";
 import { rowOf, stepRowOf, typeOf } from "../collector/id.ts";
 import { bufferMs, selectionOf } from "../collector/steps.ts";
 import { WORK_SHARING } from "../collector/topics.ts";
@@ -96,8 +96,29 @@ export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
 export const queueFlushMs = (settings: unknown): number =>
   durationAt(settings, "sending_queue.batch.flush_timeout") ?? durationAt(settings, "batcher.flush_timeout") ?? 0;
 
+/** What the metrics of queues do not show. `forLines`: the exporters with a queue on disk that a log receiver feeds. */
+export type QueueSettings = { batching: ReadonlyMap<string, number>; forLines: ReadonlySet<string> };
+
+export const queueSettingsOf = (config: unknown): QueueSettings => ({
+  batching: batchingExporters(config),
+  forLines: new Set(fedByLines(config).filter((id) => hasPersistentQueue(valueAt(config, ["exporters", id])))),
+});
+
+/** The exporters and connectors that get the logs of a receiver which drops refused lines when it stops. */
+function fedByLines(config: unknown): string[] {
+  const pipelines = pipelinesOf(config).filter(({ signal }) => signal === "logs");
+  const fed = new Set<string>();
+  const sources = new Set(pipelines.flatMap((it) => it.receivers).filter((id) => rowOf("receivers", id).dropsAtStop));
+  for (const source of sources)
+    for (const id of pipelines.flatMap((it) => (it.receivers.includes(source) ? it.exporters : []))) {
+      fed.add(id);
+      if (valueAt(config, ["connectors", id]) !== undefined) sources.add(id);
+    }
+  return [...fed];
+}
+
 /** The exporters that batch in their queue, with how many batches each sends at once. A variable counts as one. */
-export const batchingExporters = (config: unknown): Map<string, number> =>
+const batchingExporters = (config: unknown): Map<string, number> =>
   new Map(
     usedComponents(config).flatMap(({ section, id, settings }) =>
       section === "exporters" && settingAt(settings, "sending_queue.batch") !== undefined

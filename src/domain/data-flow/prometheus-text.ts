@@ -2,7 +2,8 @@
 import type { ByteCounter } from "./bytes.ts";
 import { addComplaints, COMPLAINING_KINDS, MERGED_POINTS, type Complaint } from "./complaints.ts";
 import type { Reading } from "./meter.ts";
-import { waitsOnlyForBatch } from "./queue.ts";
+import type { QueueSettings } from "./components.ts";
+import { isFull, waitsOnlyForBatch } from "./queue.ts";
 import { SIGNALS, type Signal, type UnavailableReason, isCount } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 import { isStatus, type Offered } from "./offered.ts";
@@ -82,13 +83,10 @@ const LABEL = /("[^"]*"|\w+)="((?:[^"\\]|\\.)*)",?/gy;
 type IsAdded = (id: string) => boolean;
 type Counts = { kind: Kind; id: string; signal: Signal } & Partial<Record<Field, number>>;
 
-/**
- * Adds up the series of a component that differ in other labels, such as the transport. See `batchingExporters`
- * and `TimedReading`.
- */
+/** Adds up the series of a component that differ in other labels, such as the transport. See `TimedReading`. */
 export function parseMetrics(
   text: string,
-  batching?: ReadonlyMap<string, number>,
+  queues?: QueueSettings,
   mayCount = true,
 ): Reading | { unavailable: UnavailableReason } {
   const isAdded: IsAdded = (id) => isTap(id) || (mayCount && hasCountingName(id));
@@ -108,7 +106,7 @@ export function parseMetrics(
   if (uptime === undefined) return { unavailable: "unreadable" };
   const memory = process.get("process_memory_rss");
   const memoryBytes = memory === undefined ? null : Math.round(memory);
-  const reading = { uptimeMs: Math.round(uptime * 1_000), memoryBytes, ...byKind([...components.values()], batching) };
+  const reading = { uptimeMs: Math.round(uptime * 1_000), memoryBytes, ...byKind([...components.values()], queues) };
   const byteCounters = byteCountersIn(text, new Set(reading.exporters.map(({ id }) => id)));
   const offered = offeredIn(text);
   const failures = failuresIn(text, components, isAdded);
@@ -211,7 +209,7 @@ const printable = (label: string): string =>
 
 function byKind(
   all: readonly Counts[],
-  batching?: ReadonlyMap<string, number>,
+  queues?: QueueSettings,
 ): Pick<Reading, "receivers" | "processors" | "exporters"> {
   const of = (kind: Kind): Counts[] => all.filter((it) => it.kind === kind);
   return {
@@ -225,7 +223,8 @@ function byKind(
     exporters: of("exporter").map(
       ({ id, signal, sent = 0, failed = 0, queueSize = 0, queueCapacity = 0, inFlight }) => {
         const it = { id, signal, sent, failed, queueSize, queueCapacity };
-        return waitsOnlyForBatch(it, batching?.get(id) ?? 0, inFlight) ? { ...it, isBatching: true } : it;
+        if (signal === "logs" && queues?.forLines.has(id) && isFull(it)) return { ...it, delaysLines: true };
+        return waitsOnlyForBatch(it, queues?.batching.get(id) ?? 0, inFlight) ? { ...it, isBatching: true } : it;
       },
     ),
   };

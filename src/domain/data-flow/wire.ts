@@ -80,12 +80,15 @@ const encodeComplaints = ({ isFromStart, rows }: Complaints, hasErrors: boolean)
   rows.map((it) => [it.kind, it.id, it.type, it.key, it.count, ...(hasErrors && it.error ? [it.error] : [])]),
 ];
 
+const QUEUE = { isBatching: 1, delaysLines: 2 } as const;
+
 /** An absent value is null if another one follows it, and is left out otherwise. */
 function optionalValues(
-  { maybeRejected, bytes, error, isBatching }: ExporterFlow,
+  { maybeRejected, bytes, error, isBatching, delaysLines }: ExporterFlow,
   count: number,
 ): (number | string | null)[] {
-  const values = [maybeRejected ?? null, bytes ?? null, error ?? null, isBatching ? 1 : null].slice(0, count);
+  const queue = delaysLines ? QUEUE.delaysLines : isBatching ? QUEUE.isBatching : null;
+  const values = [maybeRejected ?? null, bytes ?? null, error ?? null, queue].slice(0, count);
   return values.slice(0, values.findLastIndex((it) => it !== null) + 1);
 }
 
@@ -192,7 +195,7 @@ const decodeExporter = ([
   maybe,
   bytes,
   ,
-  batching,
+  queue,
 ]: Row): ExporterFlow => ({
   id,
   signal,
@@ -202,7 +205,8 @@ const decodeExporter = ([
   queueCapacity,
   ...(isCount(maybe) && maybe > 0 && maybe <= sent && { maybeRejected: maybe }),
   ...(isCount(bytes) && { bytes }),
-  ...(batching === 1 && { isBatching: true }),
+  ...(queue === QUEUE.isBatching && { isBatching: true }),
+  ...(queue === QUEUE.delaysLines && { delaysLines: true }),
 });
 
 function rowsOf(value: unknown, counts: number): Row[] | undefined {

@@ -91,12 +91,13 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
         ? null
         : `to skip the wait, myrctl rollouts promote ${rollout.fleet}/${rollout.n} --reason TEXT`,
     };
-  if (holds.length === 1 && shown.data_flow?.flow === "outage") return { what, ...DURING_OUTAGE };
-  if (holds.length === 1 && shown.data_flow?.flow === "undrained") {
+  const flow = holds.length === 1 ? shown.data_flow?.flow : undefined;
+  if (flow === "outage") return { what, ...DURING_OUTAGE };
+  if (flow === "undrained" || flow === "queue_full") {
     const todo = `repair the backend; to give up the data, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
-    return { what, ...STRANDED_QUEUE, todo };
+    return { what, ...(flow === "queue_full" ? FULL_QUEUE : STRANDED_QUEUE), todo };
   }
-  if (holds.length === 1 && shown.data_flow?.flow === "closed_endpoint") {
+  if (flow === "closed_endpoint") {
     const todo = `open the endpoint in the next fleet, which lifts the hold; to send there anyway, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
     return { what, next: null, waitsFor: "person", todo };
   }
@@ -277,10 +278,17 @@ const STRANDED_QUEUE: Omit<Explained, "what"> = {
   todo: `${HOW_TO_DRAIN}; a write-ahead log must keep its directory instead; once only such hosts are left, the rollout is held, and resume with a reason gives up the data`,
 };
 
+const FULL_QUEUE: Omit<Explained, "what"> = {
+  next: { what: "the host gets the offer once its queue has room", atMs: null },
+  waitsFor: "host",
+  todo: "check why the backend is slow or down; once only such hosts are left, the rollout is held, and resume with a reason gives up those lines",
+};
+
 /** The waits that the causes above do not describe in more detail. */
 export function ofAdmission({ admission }: Situation): Cause {
   if (admission?.is !== "waits" || admission.code === "slot") return undefined;
   if (admission.code === "queued_data") return { what: admission.message, ...QUEUED_DATA };
+  if (admission.code === "full_queue") return { what: admission.message, ...FULL_QUEUE };
   if (admission.code === "stranded_queue") return { what: admission.message, ...STRANDED_QUEUE };
   return {
     what: admission.message,

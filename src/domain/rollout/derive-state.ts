@@ -159,6 +159,7 @@ const RECOVERIES: Record<Lack, string> = {
 
 const FLOW_RECOVERIES = new Map<string | undefined, string>([
   ["undrained", "the queue drains, or "],
+  ["queue_full", "the queue has room, or "],
   ["closed_endpoint", "the next fleet receives at the new endpoint, or "],
 ]);
 

@@ -25,6 +25,7 @@ export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
  * traffic with the change. `blind`: the change touches an exporter whose counters do not show delivery.
  * `service`: a host has lost a service.
  * `undrained`: the change abandons a queue on disk that may still have data. `queue_in_use`: one that still has an input.
+ * `queue_full`: a restart would drop the log lines that wait for room in a queue on disk.
  * `closed_endpoint`: the next fleet does not receive at an exporter's new endpoint yet.
  */
 export type FlowCause =
@@ -37,6 +38,7 @@ export type FlowCause =
   | "removal"
   | "undrained"
   | "queue_in_use"
+  | "queue_full"
   | "closed_endpoint"
   | "unanswered"
   | "service"
@@ -47,7 +49,7 @@ export const isForLoss = (cause: FlowCause | undefined): boolean => cause === "l
 export const asksToConfirm = (cause: FlowCause | undefined): boolean => cause === "removal" || isPremature(cause);
 /** The same change loses nothing once a queue has drained, or a port is open. */
 export const isPremature = (cause: FlowCause | undefined): boolean =>
-  cause === "undrained" || cause === "queue_in_use" || cause === "closed_endpoint";
+  cause === "undrained" || cause === "queue_in_use" || cause === "queue_full" || cause === "closed_endpoint";
 /** Who did something, when and why. */
 export type Attribution = { at: string; by: string; reason: string };
 

@@ -82,7 +82,7 @@ describe("the host for a sample", () => {
   ];
   const choose = (kinds: BlockerKind[], busy = "") =>
     chooseHost(candidates, async ({ host }): Promise<SamplingFacts> => {
-      const facts = { isConnected: true, isBusy: host === busy, backlog: null };
+      const facts = { isConnected: true, isBusy: host === busy, backlog: null, congestion: null };
       return {
         stage: "sampling",
         updatedBy: [],

@@ -135,14 +135,15 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
     `with received as (
        select unnest($1::uuid[]) as host, to_timestamp(unnest($2::float8[]) / 1000) as at, unnest($3::text[]) as report,
            unnest($4::text[]) as rates, unnest($5::text[]) as delivery, (select $13::text::jsonb)->unnest($6::int[]) as active, unnest($7::float8[]) as accepted,
-           unnest($8::float8[]) as quiet_ms, unnest($9::boolean[]) as is_behind, unnest($10::boolean[]) as is_queued, unnest($12::text[]) as troubles
+           unnest($8::float8[]) as quiet_ms, unnest($9::boolean[]) as is_behind, unnest($10::boolean[]) as is_queued, unnest($12::text[]) as troubles,
+           unnest($14::boolean[]) as is_full
      ), latest as (
        insert into flow_hosts as h (host, at, report, rates, samples, delivery, stalled_since, stalled_at, sent_at, active,
-           received_at, received_count, received_rate, quiet_ms, behind_since, queued_at, troubles)
+           received_at, received_count, received_rate, quiet_ms, behind_since, queued_at, troubles, has_full_queue)
        select host, r.at, report, rates::float8[], (rates is not null)::int, delivery, s.at, s.at,
            case delivery when 'delivering' then r.at end, active,
            case when accepted is not null then r.at end, (accepted is not null)::int, coalesce(accepted, 0), quiet_ms,
-           case when is_behind then r.at end, case when is_queued then r.at end, troubles::jsonb
+           case when is_behind then r.at end, case when is_queued then r.at end, troubles::jsonb, nullif(is_full, false)
          from received r, lateral (select case delivery when 'stalled' then r.at end as at) s
         where (select true from agents where uid = r.host)
        on conflict (host) do update set at = excluded.at, report = excluded.report, samples = h.samples + excluded.samples,
@@ -150,6 +151,7 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
          sent_at = coalesce(excluded.sent_at, h.sent_at), ${RECEIVING}, ${TROUBLES},
          active = case when pg_column_size(h.active) > ${MAX_ACTIVE_BYTES} then excluded.active else h.active || excluded.active end,
          behind_since = case when excluded.behind_since is not null then coalesce(h.behind_since, excluded.behind_since) end,
+         has_full_queue = excluded.has_full_queue,
          queued_at = case when excluded.rates is null then h.queued_at else excluded.queued_at end,
          stalled_since = case when excluded.delivery <> 'delivering' then coalesce(h.stalled_since, excluded.stalled_since) end
        returning h.*, ${isNotDelivering("h", "h.at")} as stopped
@@ -196,6 +198,7 @@ function columnsOf(reports: readonly ReceivedFlow[]): (Buffer | string)[] {
     floatArray(reports.map(latestStartOf)),
     textArray(reports.map((it, at) => troublesOf(it, found[at]))),
     Buffer.from(active.json),
+    booleanArray(reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => it.delaysLines))),
   ];
 }
 

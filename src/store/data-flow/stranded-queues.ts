@@ -1,4 +1,5 @@
-/** Finds the queues on disk that the next offers would abandon. */
+/** Finds the queues on disk that the next offers would abandon, or that are full. */
+import { fullQueuesOf, type Congestion } from "../../domain/data-flow/gate/full-queues.ts";
 import { undrainedOf, type OpenHost, type Stranding } from "../../domain/data-flow/gate/stranded-queues.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
@@ -6,13 +7,21 @@ import { ITS_TARGET } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
 import { runningOf } from "./checked-restarts.ts";
 
+/** SQL for a row `fh` of `flow_hosts`: the collector `c` has had no offer since. */
+const IS_CURRENT = "fh.host = c.uid and not exists (select from attempts where host = c.uid and offered_at > fh.at)";
+
+/** SQL for the `Congestion` of the collector `c` in rollout `$1/$2`. Null without a full queue. */
+export const CONGESTION = `(select jsonb_build_object('report', fh.report,
+      'redirected', coalesce((select redirected from queue_exemptions where fleet = $1 and n = $2), '{}'),
+      'allowances', (select accepted_drops || coalesce(policy->'dataFlow'->'allowances', '[]') from rollouts where fleet = $1 and n = $2))
+    from flow_hosts fh where fh.has_full_queue and ${IS_CURRENT})`;
+
 /** SQL for the `Stranding` of this target of rollout `$1/$2`, whose collector is `c`. Null without such a queue. */
 export const strandingOf = (target: string): string => `(select jsonb_build_object('rollouts', m.rollouts,
       'config', encode(c.remote_config_hash, 'hex'),
       'checked', (select jsonb_build_object('config', encode(running, 'hex'), 'queues', queues) from checked_restarts
         where (fleet, n, running, offered) = ($1, $2, (select ${runningOf(target)}), ${target}.to_config_hash)),
-      'latest', (select jsonb_build_object('report', report, 'atMs', ${msOf("at")}) from flow_hosts fh
-        where host = c.uid and not exists (select from attempts where host = c.uid and offered_at > fh.at)))
+      'latest', (select jsonb_build_object('report', report, 'atMs', ${msOf("at")}) from flow_hosts fh where ${IS_CURRENT}))
   from (select jsonb_agg(jsonb_build_object('queues', q.stranded, 'gate', r.policy->'dataFlow',
           'resumed', r.accepted_drops || (select accepted_drops from rollouts where fleet = $1 and n = $2))) as rollouts
       from queue_exemptions q join rollouts r using (fleet, n) where q.fleet = $1 and q.stranded is not null
@@ -20,17 +29,24 @@ export const strandingOf = (target: string): string => `(select jsonb_build_obje
           and (select from_config_hash from targets where (fleet, n, host) = ($1, q.n, c.uid)) = c.remote_config_hash)) m
   where m.rollouts is not null)`;
 
-/** Some of the open hosts. None if the rollout abandons no queue. */
+const IS_CHECKED = "a.phase = 'pending' and coalesce(a.intent, 'catch_up') = 'catch_up'";
+
+/** Some of the open hosts. None if the rollout abandons no queue, and no host has a full one. */
 export async function readOpenHosts(db: Db, { fleet, n }: RolloutName): Promise<OpenHost[]> {
-  const { rows } = await db.query<{ name: string; stranding: Stranding | null }>(
+  const { rows } = await db.query<{ name: string; stranding: Stranding | null; congestion: Congestion | null }>(
     `select t.host_name as name,
-        case when a.phase = 'pending' and coalesce(a.intent, 'catch_up') = 'catch_up' then ${strandingOf("t")} end as stranding
+        case when ${IS_CHECKED} then ${strandingOf("t")} end as stranding,
+        case when ${IS_CHECKED} then ${CONGESTION} end as congestion
        from attempts a ${ITS_TARGET}
          cross join lateral (select * from agents where uid = a.host and connected offset 0) c
-      where exists (select from queue_exemptions where fleet = $1 and $2 in (0, n) and stranded is not null)
+      where (exists (select from queue_exemptions where fleet = $1 and $2 in (0, n) and stranded is not null)
+          or exists (select from flow_hosts where has_full_queue))
         and a.fleet = $1 and a.n = $2 and a.finished_at is null and a.direction = 'forward'
         and not exists (select from flow_streams where (fleet, n, kept) = ($1, $2, a.host) and not is_tested) limit 100`,
     [fleet, n],
   );
-  return rows.map(({ name, stranding }) => ({ name, queues: undrainedOf(stranding) }));
+  return rows.map(({ name, stranding, congestion }) => ({
+    name,
+    queues: [...undrainedOf(stranding), ...fullQueuesOf(congestion)],
+  }));
 }

@@ -43,6 +43,7 @@ type Row = {
   isBusy: boolean;
   updatedBy: RolloutState[];
   stall: { atMs: number; sinceMs: number; report: string } | null;
+  fullReport: string | null;
 };
 
 export async function readSamplingFacts(db: Db, fleet: string, host: string, now: Date): Promise<SamplingFacts> {
@@ -55,14 +56,16 @@ export async function readSamplingFacts(db: Db, fleet: string, host: string, now
         array(select r.state from attempts a join targets using (fleet, n, host, attempt) join rollouts r using (fleet, n)
           where a.host = c.uid and a.offered_at is not null and a.phase = 'succeeded' and a.n > 0 and r.finished_at is null) as "updatedBy",
         (select jsonb_build_object('atMs', ${msOf("at")}, 'sinceMs', ${msOf("stalled_since")}, 'report', report)
-           from flow_hosts where host = c.uid and delivery = 'stalled') as stall
+           from flow_hosts where host = c.uid and delivery = 'stalled') as stall,
+        (select report from flow_hosts where host = c.uid and has_full_queue) as "fullReport"
        from agents c where c.uid = $2`,
     [fleet, host],
   );
-  const { stall = null, isConnected = false, isBusy = false, updatedBy = [] } = rows[0] ?? {};
+  const { stall = null, fullReport = null, isConnected = false, isBusy = false, updatedBy = [] } = rows[0] ?? {};
   const report = stall && decodeReport(stall.report);
   // No change is waiting, so the wait for a queue has no limit.
   const backlog = stall && report ? backlogOf({ ...report, atMs: stall.atMs }, stall.sinceMs, Infinity) : null;
+  const congestion = fullReport === null ? null : { report: fullReport, redirected: [], allowances: [] };
   const catchUp = await readRollout(db, fleet, 0);
   const windows = catchUp === undefined ? [] : gateBlockers(await readWindowGate(db, catchUp, now));
   const blockers = [...(await readHostBlockers(db, host, now)), ...windows.filter(({ kind }) => kind === "window")];
@@ -71,7 +74,7 @@ export async function readSamplingFacts(db: Db, fleet: string, host: string, now
     intent: "sample",
     blockers,
     nowMs: now.getTime(),
-    host: { isConnected, isBusy, backlog },
+    host: { isConnected, isBusy, backlog, congestion },
     updatedBy,
   };
 }

@@ -23,13 +23,13 @@ import type { HostProcess } from "../host/host-process.ts";
 import { parseConfig } from "../install/collector-launch.ts";
 import { RETRY_LIMITS, scrape, SCRAPE_LIMITS } from "./scrape.ts";
 import { OfferSource, type Collector } from "./offer-source.ts";
-import { batchingExporters, fileReceiversOf, readsLines } from "../../domain/data-flow/components.ts";
+import { fileReceiversOf, queueSettingsOf, readsLines, type QueueSettings } from "../../domain/data-flow/components.ts";
 
 type Unavailable = { unavailable: UnavailableReason };
 type Located = MetricsEndpoint & {
   sampling: LogSampling;
   collector: Collector;
-  batching: Map<string, number>;
+  queues: QueueSettings;
   counts: boolean;
 };
 
@@ -83,7 +83,7 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
       const hasCounted =
         last?.mayCount === true && "collector" in endpoint && last.pid === endpoint.collector.process.pid;
       const mayCount = hasCounted || counts(endpoint);
-      const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text, batchingOf(endpoint), mayCount);
+      const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text, queuesOf(endpoint), mayCount);
       known = "unavailable" in reading && reading.unavailable !== "disabled" ? undefined : { key, endpoint };
       if ("unavailable" in endpoint) return endpoint;
       if ("unavailable" in reading) return reading;
@@ -102,14 +102,12 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
 export async function readExporters(deps: MetricsSourceDeps): Promise<TimedReading["exporters"] | undefined> {
   const endpoint = await locate(deps);
   const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint);
-  const reading =
-    "unavailable" in scraped ? scraped : parseMetrics(scraped.text, batchingOf(endpoint), counts(endpoint));
+  const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text, queuesOf(endpoint), counts(endpoint));
   return "unavailable" in reading ? undefined : reading.exporters;
 }
 
 const counts = (it: Located | Unavailable): boolean => "counts" in it && it.counts;
-const batchingOf = (it: Located | Unavailable): Located["batching"] | undefined =>
-  "batching" in it ? it.batching : undefined;
+const queuesOf = (it: Located | Unavailable): QueueSettings | undefined => ("queues" in it ? it.queues : undefined);
 
 async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
   const collector = (await listProcesses()).find((it) => deps.isCollector(it) && isService(it));
@@ -130,7 +128,7 @@ async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
   if (process.platform === "linux" && !listensOn(collector, endpoint.port)) return { unavailable: "unreachable" };
   return {
     ...endpoint,
-    batching: batchingExporters(config),
+    queues: queueSettingsOf(config),
     counts: hasCounting(config),
     sampling: logSamplingOf(telemetrySettingsOf(config, collector.args)),
     collector: { process: collector, metricsPort: endpoint.port, files },

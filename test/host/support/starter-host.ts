@@ -6,6 +6,7 @@ import type { Desired, Outcome, Rollout } from "./fleet.ts";
 import type { Host, HostOwner } from "./host.ts";
 import { NUMBERED_LOG } from "./numbered-records.ts";
 import { NEXT_WITH_FILES, WITH_FILES } from "./releases.ts";
+import { until } from "./server.ts";
 
 const STARTER = new URL("../../../examples/starter/blueprints/base.yaml", import.meta.url);
 
@@ -18,6 +19,8 @@ export type StarterHost = {
   moveQueues: () => Promise<void>;
   /** Rolls out queues that fill within seconds. */
   shrinkQueues: () => Promise<void>;
+  /** Commits a configuration change that is held. `succeeds` waits until it ends without a control. */
+  holdChange: () => Promise<{ rollout: Rollout; succeeds: () => Promise<void> }>;
 };
 
 const BACKEND = {
@@ -64,6 +67,14 @@ export async function starterHost(owner: HostOwner, name: string, options?: Enro
       last = ended(await fleet.control(held, "resume"), "succeeded");
     },
     shrinkQueues: () => rollOut({ blueprint: specOf(starter.replace(/queue_size: \d+/, "queue_size: 20000")) }),
+    holdChange: async () => {
+      const { rollout } = await fleet.rollOut(nextConfig());
+      const hasEnded = async () => {
+        last = (await fleet.outcome(rollout.n)).rollout;
+        return last.state === "succeeded";
+      };
+      return { rollout, succeeds: async () => void (await until("the held rollout succeeds", hasEnded)) };
+    },
     changes: {
       "configuration change": () => rollOut(nextConfig()),
       upgrade: () => rollOut({ version: NEXT_WITH_FILES }),

@@ -17,7 +17,7 @@ import { LineCounter } from "../../../src/updater/data-flow/line-counter.ts";
 import { portUseOf, readSockets } from "../../../src/updater/data-flow/port-use.ts";
 import type { Socket } from "../../../src/updater/host/ports.ts";
 import { systemClock } from "../../../src/updater/clock.ts";
-import { batchingExporters, readsLines } from "../../../src/domain/data-flow/components.ts";
+import { queueSettingsOf, readsLines } from "../../../src/domain/data-flow/components.ts";
 
 const RELEVANT = new RegExp(COMPLAINT_PATTERN);
 
@@ -117,7 +117,7 @@ export class Host implements Destination {
     const readsFiles = Object.keys(this.#config["receivers"] as Config).some(readsLines);
     const files = await this.#lines.count(pid === undefined || !readsFiles ? undefined : { pid, run: String(pid) });
     if (text === undefined || pid === undefined) return { unavailable: "unreachable" };
-    const reading = parseMetrics(text, batchingExporters(this.#config));
+    const reading = parseMetrics(text, queueSettingsOf(this.#config));
     if ("unavailable" in reading) return reading;
     const ports = portUseOf(pid, () => this.#sockets(), 8888);
     return { ...reading, offered: { ...reading.offered, files: readsFiles ? files : undefined, ports } };

@@ -37,6 +37,7 @@ export type Allowance = {
    * `next_fleet`: so is trouble in the fleet that gets the exporter's data. `service`: the service `component` may lose
    * that much. With 1, it may also lose its name. `series`: an exporter's series may merge.
    * `split`: its traces may be sampled in parts. `endpoint`: an exporter may send where the next fleet does not receive.
+   * `lines`: a restart may drop the log lines that wait for room in the exporter's queue.
    */
   of:
     | "delivery"
@@ -48,6 +49,7 @@ export type Allowance = {
     | "senders"
     | "queue"
     | "offsets"
+    | "lines"
     | "series"
     | "split"
     | "endpoint"
@@ -237,6 +239,7 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "split") return `that the traces of ${component ?? ""} may be sampled in parts`;
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
   if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
+  if (of === "lines") return `dropping the log lines that wait for room in the queue of ${component ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;
   const isRise = of === "growth" || of === "surge";
   const amount = !isRise && drop >= 1 ? "no" : `${Math.round(drop * 100)}% ${isRise ? "more" : "fewer"}`;

@@ -5,6 +5,7 @@
 import { describeAbandoned, HOW_TO_DRAIN, type Abandoned } from "../../collector/stored-state.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import { listText } from "../../plural.ts";
+import type { FlowCause } from "../../rollout/holds.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { queueState } from "../queue.ts";
 import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
@@ -85,8 +86,8 @@ const unconfirmedOf = ({ rollouts, config, checked }: Stranding): StrandedQueue[
   checked?.queues.filter((it) => !rollouts.some((one) => givesUp(one, it))) ??
   rollouts.flatMap((one) => one.queues.filter((it) => useOf(it, config) !== "kept" && !givesUp(one, it)));
 
-/** `isFed`: waiting does not help. */
-export type Undrained = Stranded & { isFed: boolean };
+/** `isFed`: waiting does not help. `isFull`: the change keeps this queue, see `fullQueuesOf`. */
+export type Undrained = Stranded & { isFed: boolean; isFull?: true };
 
 /** The queues that keep the host from its offer. A collector lists a queue from its start. */
 export function undrainedOf(host: Stranding | null): Undrained[] {
@@ -127,8 +128,8 @@ const holding = (hosts: readonly OpenHost[]): Undrained[] =>
 /** What `resume` grants. */
 export const strandAllowances = (hosts: readonly OpenHost[]): Allowance[] =>
   largest(
-    holding(hosts).map(({ signal, id, offsets }) => ({
-      of: offsets ? "offsets" : "queue",
+    holding(hosts).map(({ signal, id, offsets, isFull }) => ({
+      of: isFull ? "lines" : offsets ? "offsets" : "queue",
       signal,
       component: id,
       drop: 1,
@@ -138,6 +139,8 @@ export const strandAllowances = (hosts: readonly OpenHost[]): Allowance[] =>
 function describeQueues(queues: readonly Undrained[], host: string): string {
   const ids = listText([...new Set(queues.map((it) => printableName(it.id)))].toSorted());
   if (queues[0]?.offsets) return `the change abandons ${queues[0].offsets}; a resume would accept that loss`;
+  if (queues[0]?.isFull)
+    return `the queue on disk of ${ids} is full, so a restart would drop the log lines that wait for room; ${printableName(host)} waits until the backend takes data, unless resume confirms that loss`;
   if (queues.some((it) => it.isLog))
     return `the change abandons the write-ahead log of ${ids}; to lose nothing, keep its wal.directory; resume gives up the data that is in the log at the restart`;
   return queues.some((it) => it.isFed)
@@ -145,20 +148,27 @@ function describeQueues(queues: readonly Undrained[], host: string): string {
     : `the change abandons the queue on disk of ${ids}; ${printableName(host)} waits until its updater reports the queue as empty, unless resume confirms the loss`;
 }
 
+function causeOf(queues: readonly Undrained[]): FlowCause {
+  if (queues.some((it) => it.isFed)) return "queue_in_use";
+  return queues.every((it) => it.isFull) ? "queue_full" : "undrained";
+}
+
 /** One `resume` also confirms a removal, so the reason names both. */
 export function decideOnQueues(hosts: readonly OpenHost[], gate: GateVerdict, nowMs: number): GateVerdict {
   const queues = holding(hosts);
   if (queues.length === 0 || (gate.is === "hold" && gate.flow !== "removal")) return gate;
-  const [name = ""] = hosts.map((it) => it.name).toSorted();
-  const isFed = queues.some((it) => it.isFed);
-  const own = Array.from(Map.groupBy(queues, (it) => it.offsets ?? it.isLog).values(), (same) =>
-    describeQueues(same, name),
+  const own = Array.from(
+    Map.groupBy(queues, (it) => (it.isFull ? "full" : (it.offsets ?? it.isLog))).values(),
+    (same) => {
+      const owners = hosts.filter((host) => host.queues.some((it) => same.includes(it)));
+      return describeQueues(same, owners.map((it) => it.name).toSorted()[0] ?? "");
+    },
   ).join("; ");
   const reason = gate.is === "hold" ? `${gate.reason}; ${own}` : own;
   // Reports do not wake a rollout.
   return {
     is: "hold",
-    flow: gate.is === "hold" ? "removal" : isFed ? "queue_in_use" : "undrained",
+    flow: gate.is === "hold" ? "removal" : causeOf(queues),
     reason,
     untilMs: nowMs + FLOW_TIMING.inFlightMs,
   };

@@ -33,7 +33,18 @@ const host: HostReadiness = {
   flow: null,
   backlog: null,
   stranding: null,
+  congestion: null,
 };
+const FULL = encodeReport({
+  run: "a",
+  uptimeMs: 5_000,
+  windowMs: 5_000,
+  memoryBytes: null,
+  restarts: 0,
+  receivers: [],
+  processors: [],
+  exporters: [{ id: "otlp", signal: "logs", sent: 0, failed: 1, queueSize: 9, queueCapacity: 9, delaysLines: true }],
+});
 const stranding: Stranding = {
   config: "a",
   latest: {
@@ -93,6 +104,7 @@ const CAUSES: Record<WaitCode, Partial<AdmissionFacts>> = {
   updater_start: { host: { ...host, isAdopted: true, needsUpdater: true, isUpdaterConnected: false } },
   baseline: { host: { ...host, flow: unmeasured } },
   stranded_queue: { host: { ...host, stranding: { ...stranding, latest: null } } },
+  full_queue: { host: { ...host, congestion: { report: FULL, redirected: [], allowances: [] } } },
   queued_data: { host: { ...host, backlog: { streams: ["out logs otlp"], untilMs: NOW + 1 } } },
   newer_wave: { queue: { ...queue, returningWave: 1 } },
   failure_domain: { queue: { ...queue, busyDomains: ["a", "b"] } },
@@ -129,6 +141,7 @@ test("no gate, freeze or measurement delays a rollback, and a new host needs no 
     "last_delivering",
     "baseline",
     "stranded_queue",
+    "full_queue",
     "queued_data",
     "queue_report",
   ]);
@@ -140,6 +153,7 @@ test("no gate, freeze or measurement delays a rollback, and a new host needs no 
     "last_delivering",
     "baseline",
     "stranded_queue",
+    "full_queue",
     "queued_data",
     "failure_domain",
     "slot",

@@ -9,6 +9,7 @@ import { NEW_HOST_INTENTS, type Slots } from "../offer-queues.ts";
 import type { PlannedOffer, Refusal } from "./plan-offer.ts";
 import { isInFlight, type Phase, type RolloutState } from "../phases.ts";
 import { queueDueMs, type Backlog } from "../../data-flow/gate/await-queue.ts";
+import { fullQueuesOf, type Congestion } from "../../data-flow/gate/full-queues.ts";
 import { needsFreshReport, undrainedOf, type Stranding } from "../../data-flow/gate/stranded-queues.ts";
 
 export type HostReadiness = {
@@ -40,6 +41,8 @@ export type HostReadiness = {
   backlog: Backlog | null;
   /** Null if the change abandons no queue on disk, or the host has never reported. */
   stranding: Stranding | null;
+  /** Null unless the host has reported a full queue since its last offer. */
+  congestion: Congestion | null;
 };
 
 /** Facts about the other hosts of the rollout and the fleet that can delay the next offer. */
@@ -81,7 +84,7 @@ export type SendingFacts = Common & {
 /** A sample takes no slot. */
 export type SamplingFacts = Common & {
   stage: "sampling";
-  host: Pick<HostReadiness, "isConnected" | "isBusy" | "backlog">;
+  host: Pick<HostReadiness, "isConnected" | "isBusy" | "backlog" | "congestion">;
   /** The states of the open rollouts whose change the host has. */
   updatedBy: readonly RolloutState[];
 };
@@ -205,6 +208,14 @@ export const WAITS = {
     applies: queued(
       (it) => isChecked(it) && undrainedOf(it.host.stranding).length > 0 && queueDueMs({ untilMs: Infinity }, it.nowMs),
     ),
+  },
+  full_queue: {
+    message: "an exporter's queue on disk is full, so a restart would drop the log lines that wait for room",
+    applies: (it) =>
+      it.stage !== "sending" &&
+      (isChecked(it) || it.stage === "sampling") &&
+      fullQueuesOf(it.host.congestion).length > 0 &&
+      queueDueMs({ untilMs: Infinity }, it.nowMs),
   },
   queued_data: {
     message: "an exporter has queued data that its backend has not taken yet, which a restart could lose",
