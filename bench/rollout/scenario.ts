@@ -1,11 +1,13 @@
 /**
  * What the rollout benchmarks share: an installation, simulated hosts on real OpAMP connections, and a four-wave policy.
  * `BENCH_HOSTS` sets the sizes, `MYRIARCH_POSTGRES_BIN` the PostgreSQL build, and `BENCH_STATEMENTS=30` prints the 30
- * most expensive statements on standard error.
+ * most expensive statements on standard error. `BENCH_PAUSES=10` reports the slowest of ten pauses, which only a large
+ * fleet has time for.
  */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import { openStage, startHosts, type Stage } from "../../src/demo/stage/stage.ts";
 import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
@@ -125,6 +127,10 @@ export const untilConfigured = ({ db, hosts }: Bench): Promise<void> =>
 
 export type Rolled = { cost: Cost; wallMs: number; pauseMs: number; freezeMs: number };
 
+const PAUSES = Number(process.env["BENCH_PAUSES"] ?? 1);
+/** The time grows a little, so that the pauses meet different steps of a batch. */
+const BETWEEN_PAUSES_MS = 2_750;
+
 /** Rolls a new version out to the fleet, with a pause and a freeze in the last wave. */
 export async function rollOut({ stage, api, db }: Bench): Promise<Rolled> {
   const stopMeter = await startMeter(db);
@@ -132,8 +138,14 @@ export async function rollOut({ stage, api, db }: Bench): Promise<Rolled> {
     editYaml(join(work, "fleets", "demo.yaml"), ["spec", "version", "target"], NEW_VERSION),
   );
   await until("in the last wave", async () => (await api.rollout("demo", 1)).wave === SHARES.length - 1);
-  const pauseMs = await timed(() => api.control("demo", 1, "pause", { reason: "bench" }));
-  await api.control("demo", 1, "resume", {});
+  const pauses: number[] = [];
+  while (pauses.length < PAUSES) {
+    if (pauses.length > 0) await delay(BETWEEN_PAUSES_MS + 250 * pauses.length);
+    pauses.push(await timed(() => api.control("demo", 1, "pause", { reason: "bench" })));
+    await api.control("demo", 1, "resume", {});
+  }
+  if (PAUSES > 1) console.log(`Pauses: ${pauses.map(Math.round).join(", ")} ms.`);
+  const pauseMs = Math.max(...pauses);
   const freezeMs = await timed(() => post(stage, "/freezes", { reason: "bench" }));
   await post(stage, "/freezes/lift", {});
   await until("succeeded", async () => (await api.rollout("demo", 1)).state === "succeeded");

@@ -54,6 +54,8 @@ import { healthRoutes, systemRoutes } from "./routes/system.ts";
 import { temporalUiRoutes } from "./routes/temporal-ui.ts";
 import { tokenRoutes } from "./routes/auth/tokens.ts";
 import { sessionCookieName } from "./auth/session-cookie.ts";
+import type { Intake } from "./opamp/transport/intake.ts";
+import { preferPauses } from "./stops/prefer-pauses.ts";
 import { keepFailedStops } from "./stops/keep-failed-stops.ts";
 import { createKeptStops, type KeptStops } from "./stops/kept-stops.ts";
 
@@ -76,6 +78,8 @@ export type ApiDeps = {
   controls: RolloutRouteDeps["controls"];
   /** Shared with the OpAMP server, if there is one. Closed with the application. */
   keptStops?: KeptStops | undefined;
+  /** The OpAMP server's, if there is one. */
+  intake?: Intake;
   temporal: { reachable: () => Promise<boolean>; hasWorker?: () => Promise<boolean> };
   /** Aborted when shutdown begins, so that load balancers do not send disconnected agents back here. */
   ending?: AbortSignal;
@@ -184,6 +188,7 @@ const apiV1 =
     api.setErrorHandler(onError);
     etags(api);
     auditRefusals(api, deps);
+    if (deps.intake !== undefined) preferPauses(api, deps.intake);
     idempotent(api, deps);
     await api.register(agentRoutes(deps));
     await api.register(hostRoutes(deps));

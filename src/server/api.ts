@@ -78,6 +78,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
     version,
     controls: createRolloutControls({ pool, client, now, temporal }),
     keptStops,
+    intake: opamp.intake,
     temporal,
     ending,
     onAnswered: metrics.answered,

@@ -24,6 +24,7 @@ import { createRefusalLog, whoOf, type Refused } from "./admission/refusal-log.t
 import { createRegistry } from "./ingest/registry.ts";
 import { createReports, throttledErrors } from "./admission/reports.ts";
 import { createConfigCipher } from "./effective-config/encryption.ts";
+import { createIntake, type Intake } from "./transport/intake.ts";
 import { createUpgradeHandler } from "./transport/upgrade.ts";
 import { createHttp, createWebSockets } from "./transport/transports.ts";
 import { createConnectionIdentity } from "./admission/connection-identity.ts";
@@ -67,6 +68,7 @@ export type OpampServer = {
   close(): Promise<void>;
   connections(): number;
   currentStates: CurrentStates;
+  intake: Intake;
   /** Counters since this process started. */
   stats(): OpampStats;
 };
@@ -94,7 +96,18 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
     say(refused);
   };
   const credentials = createCredentials(deps);
-  const talk = createConversation(deps, credentials, () => void liveness.cutEnded().catch(onError), onRefused, onError);
+  const intake = createIntake();
+  const beforeSending = async (): Promise<void> => {
+    await intake.resumed();
+    await deps.beforeSending?.();
+  };
+  const talk = createConversation(
+    { ...deps, beforeSending },
+    credentials,
+    () => void liveness.cutEnded().catch(onError),
+    onRefused,
+    onError,
+  );
   const { registry, fold, delivery, receive } = talk;
   const liveness: Liveness = createLiveness({
     ...deps,
@@ -110,8 +123,9 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
   });
   const addressOf = createClientAddress(settings.server.trustedProxies ?? []);
   const admission = createAdmission({ credentials, addressOf, acceptPerSecond, chance: Math.random, now, onError });
-  const openWebSocket = createWebSockets({ connections, receive, liveness, onRefused, log });
+  const openWebSocket = createWebSockets({ connections, intake, receive, liveness, onRefused, log });
   const door = createUpgradeHandler({
+    intake,
     admission,
     onError,
     onRefused: ({ code }, address) => onRefused({ code, address }),
@@ -125,6 +139,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
   return {
     attach: (server) => door.attach(server),
     answer: http.answer,
+    intake,
     currentStates: createCurrentStates(registry),
     connections: () => connections.size,
     stats: () => ({ connections: connections.size, ...count, messages: talk.handled }),
@@ -133,6 +148,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
       await spreadDisconnects(connections, acceptPerSecond);
       await Promise.all([liveness.stop(), delivery.stop(), talk.stop()]);
       await closeAll(connections);
+      await intake.resumed();
       await fold.stop();
     },
   };

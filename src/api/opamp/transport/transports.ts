@@ -8,10 +8,12 @@ import { createHttpTransport } from "./http-transport.ts";
 import type { Liveness } from "../ingest/liveness.ts";
 import type { Receive } from "../ingest/receive.ts";
 import { whoOf, type Refused } from "../admission/refusal-log.ts";
+import type { Intake } from "./intake.ts";
 import { createUpgrader, type WebSocketEvents } from "./websocket-connection.ts";
 
 type Listening = {
   connections: Set<Connection>;
+  intake: Intake;
   receive: Receive;
   liveness: Liveness;
   onRefused: (refused: Refused) => void;
@@ -21,9 +23,10 @@ type Listening = {
 const CLOSE_MS = 10_000;
 
 /** Upgrades sockets, and passes on what their WebSockets report. */
-export function createWebSockets({ connections, receive, liveness, onRefused, log }: Listening) {
+export function createWebSockets({ connections, intake, receive, liveness, onRefused, log }: Listening) {
   const events: WebSocketEvents = {
     endOfTurn: createDeferredWrites(),
+    intake,
     onFrame: (connection, data, isBinary) => receive.frame(connection, data, isBinary),
     onPong: (connection) => liveness.alive(connection),
     onFault(connection, { isTooLarge, message }) {

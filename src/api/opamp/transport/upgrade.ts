@@ -9,10 +9,12 @@ import type { Duplex } from "node:stream";
 import { BRAND } from "../../../domain/brand.ts";
 import type { Admission, AuthenticatedClient, Refusal } from "../admission/admission.ts";
 import { checkHandshake } from "./handshake.ts";
+import type { Intake } from "./intake.ts";
 import type { Upgrade } from "./websocket-connection.ts";
 
 type Deps = {
   admission: Admission;
+  intake: Intake;
   /** Completes the handshake. */
   onAdmitted: (upgrade: Upgrade, entrant: AuthenticatedClient) => void;
   onRefused: (refusal: Refusal, address: string) => void;
@@ -22,6 +24,7 @@ type Deps = {
 /** Answers upgrades of a server at the OpAMP path; others are left to other listeners. */
 export function createUpgradeHandler(deps: Deps): { attach: (server: Server) => void } {
   const enter = async (request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> => {
+    await deps.intake.resumed();
     const identified = await deps.admission.identify(request);
     const refuse = (refusal: Refusal): void => {
       refuseUpgrade(socket, refusal);

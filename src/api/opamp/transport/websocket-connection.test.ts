@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { connect, type AddressInfo, type Socket } from "node:net";
-import { afterAll, afterEach, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeEach, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { createTestAuthority } from "../../../../test/support/fakes/certificates.ts";
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
@@ -23,10 +23,12 @@ const entrant = {
 };
 const server = createServer();
 const said: unknown[][] = [];
+let suspension: Promise<void> | undefined;
 let gone: PromiseWithResolvers<number>;
 let onFrame: WebSocketEvents["onFrame"] = () => undefined;
 const events: WebSocketEvents = {
   endOfTurn: createDeferredWrites(),
+  intake: { resumed: () => suspension },
   onFrame(connection, data, isBinary) {
     said.push(["frame", data.toString("hex"), isBinary]);
     onFrame(connection, data, isBinary);
@@ -104,6 +106,20 @@ it("replies are flushed in order at the end of the event loop turn, one per mess
   while (received().length < expected.length) await once(socket, "data");
   expect(received().toString("hex")).toBe(expected.toString("hex"));
   socket.destroy();
+});
+
+it("messages that arrive while the intake is suspended follow in order, before the close", async () => {
+  const { socket } = await raw();
+  await ours.promise;
+  const ended = Promise.withResolvers<void>();
+  suspension = ended.promise.finally(() => (suspension = undefined));
+  const asked = vi.spyOn(events.intake, "resumed");
+  socket.end(Buffer.concat([frame(0x82, 1), frame(0x82, 2)]));
+  await expect.poll(() => asked.mock.calls.length).toBeGreaterThan(0);
+  expect(said).toEqual([]);
+  ended.resolve();
+  await gone.promise;
+  expect(said.map(([, content]) => content)).toEqual(["01", "02"]);
 });
 
 it("pending replies are sent before a close", async () => {

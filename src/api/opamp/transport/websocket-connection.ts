@@ -6,6 +6,7 @@ import type { AuthenticatedClient } from "../admission/admission.ts";
 import { Connection, MAX_MESSAGE_BYTES } from "./connection.ts";
 import type { DeferredWrites } from "./deferred-writes.ts";
 import { fastPathReply } from "../ingest/fast-path.ts";
+import type { Intake } from "./intake.ts";
 
 /** A client with a larger backlog is disconnected. Its offers are reread from the database when it reconnects. */
 const MAX_BACKLOG_BYTES = 4 * 1024 ** 2;
@@ -17,6 +18,7 @@ const TOO_LARGE = new Set(["WS_ERR_UNSUPPORTED_MESSAGE_LENGTH", "WS_ERR_UNSUPPOR
 
 export type WebSocketEvents = {
   endOfTurn: DeferredWrites;
+  intake: Pick<Intake, "resumed">;
   onFrame: (connection: WebSocketConnection, data: Buffer, isBinary: boolean) => void;
   onPong: (connection: WebSocketConnection) => void;
   /** Called when the client violates the protocol or sends too large a message. The connection is then closing. */
@@ -79,7 +81,11 @@ export class WebSocketConnection extends Connection {
     this.events = events;
     this.completeBytes = this.drainedAt = socket.bytesRead;
     const control = (data: Buffer): void => this.completed(CONTROL_HEADER_BYTES + data.length);
-    ws.on("message", (data: Buffer, isBinary) => this.received(data, isBinary));
+    ws.on("message", (data: Buffer, isBinary) => {
+      // A message may be fragmented, so its size on the wire is unknown. Count all bytes read so far as complete.
+      this.completed(Number.POSITIVE_INFINITY);
+      this.inTurn(() => this.received(data, isBinary));
+    });
     ws.on("ping", control);
     ws.on("pong", (data) => {
       control(data);
@@ -89,7 +95,7 @@ export class WebSocketConnection extends Connection {
       this.hasFault = true;
       events.onFault(this, { isTooLarge: TOO_LARGE.has(code), message });
     });
-    ws.on("close", (code) => events.onClosed(this, code));
+    ws.on("close", (code) => this.inTurn(() => events.onClosed(this, code)));
     socket.on("error", (error) => events.onFailed(this, error));
   }
 
@@ -174,9 +180,18 @@ export class WebSocketConnection extends Connection {
     this.partialSinceMs = undefined;
   }
 
+  /** While the intake is suspended, events wait in their order, and further data stays in the socket. */
+  private inTurn(handle: () => void): void {
+    const resumed = this.events.intake.resumed();
+    if (resumed === undefined) return handle();
+    this.ws.pause();
+    void resumed.finally(() => {
+      this.ws.resume();
+      handle();
+    });
+  }
+
   private received(data: Buffer, isBinary: boolean): void {
-    // A message may be fragmented, so its size on the wire is unknown. Count all bytes read so far as complete.
-    this.completed(Number.POSITIVE_INFINITY);
     if (!this.isReading) return;
     this.isReading = isBinary;
     this.events.onFrame(this, data, isBinary);
