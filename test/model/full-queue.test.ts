@@ -7,6 +7,10 @@ import type { Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 import { admit } from "../../src/domain/rollout/admission/admit.ts";
 import { readSamplingFacts } from "../../src/store/diagnostics/sample-hosts.ts";
+import { strandingReturns } from "../../src/store/rollback/stranding-returns.ts";
+import { getRollout } from "../../src/store/rollout/rollouts.ts";
+import { readReturns } from "../../src/store/rollback/read-returns.ts";
+import { readRollback } from "../../src/store/rollback/read-rollback.ts";
 
 let database: Database;
 let world: World;
@@ -89,10 +93,13 @@ test("a change of the destination does not wait", async () => {
   expect(await settle()).toEqual(["succeeded", 2]);
 });
 
-test("a rollback does not wait", async () => {
+test("a rollback does not wait, and its preview warns", async () => {
   await change({ waves: [{ ...REST, bake: "30m" }] });
   expect(await settle()).toEqual(["baking", 2]);
   await setFull(true);
+  const row = must(await getRollout(database.pool, "edge", must(world.newest).n));
+  const returns = await readReturns(database.pool, row, (await readRollback(database.pool, row)).scope);
+  expect([...(await strandingReturns(database.pool, returns)).keys()]).toEqual([host.uid]);
   await accept("rollback");
   expect(await settle()).toEqual(["rolled_back", 0]);
 });

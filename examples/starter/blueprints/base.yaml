@@ -100,7 +100,7 @@ spec:
           file_log:
             # Adds the rotated name of each file, such as app.log.1 or app.log-20270103.gz, for a rotation during a restart.
             include: >-
-              {{ parameters.logFiles | push: '' | join: '{.1,[.-]20*[0-9][0-9]}{,.gz}\n' | split: '\n'
+              {{ parameters.logFiles | push: '' | join: '{.1,[._-]20*[0-9.][0-9]}{,.gz}\n' | split: '\n'
               | concat: parameters.logFiles | sort }}
             # Continues in a compressed file where it left the plain one.
             compression: auto

@@ -96,25 +96,34 @@ export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
 export const queueFlushMs = (settings: unknown): number =>
   durationAt(settings, "sending_queue.batch.flush_timeout") ?? durationAt(settings, "batcher.flush_timeout") ?? 0;
 
-/** What the metrics of queues do not show. `forLines`: the exporters with a queue on disk that a log receiver feeds. */
-export type QueueSettings = { batching: ReadonlyMap<string, number>; forLines: ReadonlySet<string> };
+/**
+ * What the metrics of queues do not show. `lineRetriesMs` has the exporters with a queue on disk that a log receiver
+ * feeds, with that receiver's longest pause before a retry.
+ */
+export type QueueSettings = Record<"batching" | "lineRetriesMs", ReadonlyMap<string, number>>;
 
 export const queueSettingsOf = (config: unknown): QueueSettings => ({
   batching: batchingExporters(config),
-  forLines: new Set(fedByLines(config).filter((id) => hasPersistentQueue(valueAt(config, ["exporters", id])))),
+  lineRetriesMs: lineRetriesOf(config),
 });
 
-/** The exporters and connectors that get the logs of a receiver which drops refused lines when it stops. */
-function fedByLines(config: unknown): string[] {
+const DEFAULT_RETRY_MS = 30_000;
+/** A pause is random, up to this multiple of its interval. */
+const RETRY_JITTER = 1.5;
+
+function lineRetriesOf(config: unknown): Map<string, number> {
   const pipelines = pipelinesOf(config).filter(({ signal }) => signal === "logs");
-  const fed = new Set<string>();
-  const sources = new Set(pipelines.flatMap((it) => it.receivers).filter((id) => rowOf("receivers", id).dropsAtStop));
-  for (const source of sources)
-    for (const id of pipelines.flatMap((it) => (it.receivers.includes(source) ? it.exporters : []))) {
-      fed.add(id);
-      if (valueAt(config, ["connectors", id]) !== undefined) sources.add(id);
-    }
-  return [...fed];
+  const retries = new Map<string, number>();
+  for (const receiver of pipelines.flatMap((it) => it.receivers).filter((id) => rowOf("receivers", id).dropsAtStop)) {
+    const intervalMs = durationAt(valueAt(config, ["receivers", receiver]), "retry_on_failure.max_interval");
+    const sources = new Set([receiver]);
+    for (const source of sources)
+      for (const id of pipelines.flatMap((it) => (it.receivers.includes(source) ? it.exporters : [])))
+        if (valueAt(config, ["connectors", id]) !== undefined) sources.add(id);
+        else if (hasPersistentQueue(valueAt(config, ["exporters", id])))
+          retries.set(id, Math.max(retries.get(id) ?? 0, RETRY_JITTER * (intervalMs ?? DEFAULT_RETRY_MS)));
+  }
+  return retries;
 }
 
 /** The exporters that batch in their queue, with how many batches each sends at once. A variable counts as one. */

@@ -1,6 +1,7 @@
 /** Turns readings of a collector's cumulative counters into summaries of the windows between them. */
 import { withBytes, type ByteCounter } from "./bytes.ts";
 import type { Complaint } from "./complaints.ts";
+import { followLineQueues, withDelayedLines, type LineQueue } from "./line-queues.ts";
 import { FLOW_TIMING, type FlowSummary, type Signal } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 import { offeredSince } from "./offered.ts";
@@ -12,6 +13,7 @@ export type Reading = Pick<
 > & {
   byteCounters?: readonly ByteCounter[];
   failures?: readonly Complaint[];
+  lineQueues?: readonly LineQueue[];
 };
 
 /** The reading was taken at some moment between these two times of a monotonic clock. */
@@ -37,10 +39,13 @@ export const RECENT_START_MS = FLOW_TIMING.restEveryMs + FLOW_TIMING.fastEveryMs
  */
 export function measure(
   previous: Baseline | undefined,
-  reading: TimedReading,
+  taken: TimedReading,
   { newRun, minWindowMs }: { newRun: string; minWindowMs: number },
 ): Measured {
-  const isSame = previous !== undefined && isSameRun(previous, reading);
+  const isSame = previous !== undefined && isSameRun(previous, taken);
+  const earlier = (isSame && previous.lineQueues) || [];
+  const lineQueues = taken.lineQueues && followLineQueues(taken.lineQueues, earlier, taken.uptimeMs);
+  const reading = lineQueues === undefined ? taken : { ...taken, lineQueues };
   if (!isSame && reading.uptimeMs > RECENT_START_MS)
     return { baseline: { ...reading, run: newRun }, summary: undefined };
   const from = isSame ? previous : startOf(reading, newRun);
@@ -55,7 +60,11 @@ export function measure(
   const baseline = { ...reading, run };
   if (windowMs > FLOW_LIMITS.maxWindowMs) return { baseline, summary: undefined };
   const { uptimeMs, memoryBytes } = reading;
-  const exporters = withBytes(counted, reading.byteCounters, from.byteCounters);
+  const exporters = withBytes(
+    withDelayedLines(counted, lineQueues ?? [], uptimeMs),
+    reading.byteCounters,
+    from.byteCounters,
+  );
   const offered = reading.offered && {
     offered: offeredSince(reading.offered, from.uptimeMs === 0 ? undefined : (from.offered ?? {})),
   };

@@ -3,6 +3,7 @@ import type { ByteCounter } from "./bytes.ts";
 import { addComplaints, COMPLAINING_KINDS, MERGED_POINTS, type Complaint } from "./complaints.ts";
 import type { Reading } from "./meter.ts";
 import type { QueueSettings } from "./components.ts";
+import type { LineQueue } from "./line-queues.ts";
 import { isFull, waitsOnlyForBatch } from "./queue.ts";
 import { SIGNALS, type Signal, type UnavailableReason, isCount } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
@@ -38,7 +39,7 @@ const METRICS = new Map<string, Metric>([
   ...perSignal("receiver", "failed", "refused"),
   ...perSignal("exporter", "sent", "sent"),
   ...perSignal("exporter", "send_failed", "failed"),
-  ...perSignal("exporter", "enqueue_failed", "failed"),
+  ...perSignal("exporter", "enqueue_failed", "refused"),
   ["exporter_queue_size", { kind: "exporter", field: "queueSize" }],
   ["exporter_queue_capacity", { kind: "exporter", field: "queueCapacity" }],
   ["exporter_in_flight_requests", { kind: "exporter", field: "inFlight" }],
@@ -110,13 +111,21 @@ export function parseMetrics(
   const byteCounters = byteCountersIn(text, new Set(reading.exporters.map(({ id }) => id)));
   const offered = offeredIn(text);
   const failures = failuresIn(text, components, isAdded);
+  const lineQueues = lineQueuesIn(components, queues);
   return {
     ...reading,
     ...(byteCounters.length > 0 && { byteCounters }),
     ...(offered && { offered }),
     ...(failures.length > 0 && { failures }),
+    ...(lineQueues.length > 0 && { lineQueues }),
   };
 }
+
+const lineQueuesIn = (components: ReadonlyMap<string, Counts>, queues: QueueSettings | undefined): LineQueue[] =>
+  Array.from(queues?.lineRetriesMs ?? [], ([id, retryMs]) => {
+    const { refused = 0, queueSize = 0, queueCapacity = 0 } = components.get(`exporter logs ${id}`) ?? {};
+    return { id, isFull: isFull({ queueSize, queueCapacity }), refused, retryMs };
+  });
 
 /** The failure counters that are not already part of a component's counts. */
 function failuresIn(text: string, components: ReadonlyMap<string, Counts>, isAdded: IsAdded): Complaint[] {
@@ -221,9 +230,8 @@ function byKind(
       outgoing,
     })),
     exporters: of("exporter").map(
-      ({ id, signal, sent = 0, failed = 0, queueSize = 0, queueCapacity = 0, inFlight }) => {
-        const it = { id, signal, sent, failed, queueSize, queueCapacity };
-        if (signal === "logs" && queues?.forLines.has(id) && isFull(it)) return { ...it, delaysLines: true };
+      ({ id, signal, sent = 0, failed = 0, refused = 0, queueSize = 0, queueCapacity = 0, inFlight }) => {
+        const it = { id, signal, sent, failed: failed + refused, queueSize, queueCapacity };
         return waitsOnlyForBatch(it, queues?.batching.get(id) ?? 0, inFlight) ? { ...it, isBatching: true } : it;
       },
     ),

@@ -33,37 +33,3 @@ test.each([
   const report = decodeReport(encodeReport({ ...reading, run: "a", windowMs: 60_000, restarts: 0 }));
   expect(report && findInReport(report)).toMatchObject([{ result }]);
 });
-
-const ON_DISK = { storage: "file_storage" };
-const fromFiles = { logs: { receivers: ["file_log"], exporters: ["otlp"] } };
-const forwarded = {
-  "logs/out": { receivers: ["forward"], exporters: ["otlp"] },
-  logs: { receivers: ["journald"], exporters: ["forward"] },
-};
-const separate = {
-  logs: { receivers: ["file_log"], exporters: ["debug"] },
-  "logs/out": { receivers: ["otlp"], exporters: ["otlp"] },
-};
-
-test.each([
-  ["is full", ON_DISK, fromFiles, 950, true],
-  ["is full behind a connector", ON_DISK, forwarded, 950, true],
-  ["has room", ON_DISK, fromFiles, 800, undefined],
-  ["is in memory", {}, fromFiles, 950, undefined],
-  ["gets no lines", ON_DISK, separate, 950, undefined],
-])("a report says whether lines wait for a queue that %s", (_, queue, pipelines, size, delaysLines) => {
-  const config = {
-    exporters: { otlp: { sending_queue: queue } },
-    connectors: { forward: null },
-    service: { pipelines },
-  };
-  const series = ["logs", "traces"].flatMap((signal) =>
-    Object.entries({ size, capacity: 1_000 }).map(
-      ([name, value]) => `otelcol_exporter_queue_${name}{exporter="otlp",data_type="${signal}"} ${value}\n`,
-    ),
-  );
-  const reading = parseMetrics(`otelcol_process_uptime 60\n${series.join("")}`, queueSettingsOf(config));
-  const report = decodeReport(encodeReport({ ...reading, run: "a", windowMs: 60_000, restarts: 0 }));
-  const exporters = report !== undefined && "exporters" in report ? report.exporters : [];
-  expect(exporters.map((it) => it.delaysLines)).toEqual([delaysLines, undefined]);
-});

@@ -31,7 +31,7 @@ export type ExporterFlow = Component & {
   queueCapacity: number;
   /** The queued data waits only for its batch, or is in flight. Absent with an updater before 0.6.0. */
   isBatching?: true | undefined;
-  /** The queue is on disk and full, and a log receiver feeds it. Absent with an updater before 0.6.0. */
+  /** A log receiver may hold lines for which this queue on disk had no room. Absent with an updater before 0.6.0. */
   delaysLines?: true;
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;

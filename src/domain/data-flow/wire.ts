@@ -80,6 +80,7 @@ const encodeComplaints = ({ isFromStart, rows }: Complaints, hasErrors: boolean)
   rows.map((it) => [it.kind, it.id, it.type, it.key, it.count, ...(hasErrors && it.error ? [it.error] : [])]),
 ];
 
+const hasFlag = (flags: unknown, flag: number): boolean => isCount(flags) && (flags & flag) !== 0;
 const QUEUE = { isBatching: 1, delaysLines: 2 } as const;
 
 /** An absent value is null if another one follows it, and is left out otherwise. */
@@ -87,7 +88,7 @@ function optionalValues(
   { maybeRejected, bytes, error, isBatching, delaysLines }: ExporterFlow,
   count: number,
 ): (number | string | null)[] {
-  const queue = delaysLines ? QUEUE.delaysLines : isBatching ? QUEUE.isBatching : null;
+  const queue = (delaysLines ? QUEUE.delaysLines : 0) + (isBatching ? QUEUE.isBatching : 0) || null;
   const values = [maybeRejected ?? null, bytes ?? null, error ?? null, queue].slice(0, count);
   return values.slice(0, values.findLastIndex((it) => it !== null) + 1);
 }
@@ -205,8 +206,8 @@ const decodeExporter = ([
   queueCapacity,
   ...(isCount(maybe) && maybe > 0 && maybe <= sent && { maybeRejected: maybe }),
   ...(isCount(bytes) && { bytes }),
-  ...(queue === QUEUE.isBatching && { isBatching: true }),
-  ...(queue === QUEUE.delaysLines && { delaysLines: true }),
+  ...(hasFlag(queue, QUEUE.isBatching) && { isBatching: true }),
+  ...(hasFlag(queue, QUEUE.delaysLines) && { delaysLines: true }),
 });
 
 function rowsOf(value: unknown, counts: number): Row[] | undefined {

@@ -279,7 +279,7 @@ const STRANDED_QUEUE: Omit<Explained, "what"> = {
 };
 
 const FULL_QUEUE: Omit<Explained, "what"> = {
-  next: { what: "the host gets the offer once its queue has room", atMs: null },
+  next: { what: "the host gets the offer a minute or two after its queue has room", atMs: null },
   waitsFor: "host",
   todo: "check why the backend is slow or down; once only such hosts are left, the rollout is held, and resume with a reason gives up those lines",
 };

@@ -87,7 +87,9 @@ export function lostQueues(restart: Restart): LostQueue[] {
 
 function refusedBatch(exporter: ExporterFlow, { outputs }: Restart): LostQueue | undefined {
   const { isPersistent, inputs = [] } = find(outputs, exporter) ?? {};
-  if (!isPersistent || !isFull(exporter) || !inputs.some((id) => rowOf("receivers", id).dropsAtStop)) return undefined;
+  // An updater before 0.6.0 reports only the queue's size.
+  const isBlocked = isPersistent && isFull(exporter) && inputs.some((id) => rowOf("receivers", id).dropsAtStop);
+  if (!isBlocked && !exporter.delaysLines) return undefined;
   return { exporter: exporter.id, signal: exporter.signal, items: null, isCertain: false, wasFull: true };
 }
 
@@ -260,7 +262,7 @@ function describeLosses(all: readonly HostLoss[], kind: Kind, of: string): strin
   });
   const when = `${losses.length > 1 ? "first " : ""}at ${instantText(first.atMs)}`;
   if (kind === "full")
-    return `${restart} may have lost a few hundred log records on each host, ${when}: a stopping receiver drops the lines that do not fit into ${listText(places)}`;
+    return `${restart} may have lost log records, ${when}: a stopping receiver drops the lines that did not fit into ${listText(places)}, which are up to a few hundred, or the rest of a compressed file`;
   if (kind === "pending")
     return `${restart} left ${amountText(queues)} in ${listText(places)}, ${when}: the updater has not reported this data as sent`;
   if (kind === "unmeasured")
@@ -285,5 +287,5 @@ const ON_DISK = {
 };
 const FULL = {
   noun: "full on-disk queue",
-  todo: "repair the backend before the next change, or raise the exporter's sending_queue.queue_size",
+  todo: "send the lines again if their file still has them; a larger sending_queue.queue_size outlasts a longer outage",
 };

@@ -159,7 +159,7 @@ const RECOVERIES: Record<Lack, string> = {
 
 const FLOW_RECOVERIES = new Map<string | undefined, string>([
   ["undrained", "the queue drains, or "],
-  ["queue_full", "the queue has room, or "],
+  ["queue_full", "the queue takes the lines, or "],
   ["closed_endpoint", "the next fleet receives at the new endpoint, or "],
 ]);
 

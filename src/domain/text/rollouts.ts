@@ -8,7 +8,7 @@ export const HOLD_NAMES = {
   revoked: "release revoked",
   no_evidence: "missing evidence from updated hosts",
   earlier_stop: "includes a stopped change",
-  data_flow: "held by the data flow gate",
+  data_flow: "held to protect the data flow",
   analysis: "analysis has not passed",
   promotion: "waiting for promotion",
 } as const;

@@ -194,7 +194,11 @@ function columnsOf(reports: readonly ReceivedFlow[]): (Buffer | string)[] {
     booleanArray(
       reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind")),
     ),
-    booleanArray(reports.map(({ report }) => "exporters" in report && report.exporters.some(hasQueuedData))),
+    booleanArray(
+      reports.map(
+        ({ report }) => "exporters" in report && report.exporters.some((it) => hasQueuedData(it) || it.delaysLines),
+      ),
+    ),
     floatArray(reports.map(latestStartOf)),
     textArray(reports.map((it, at) => troublesOf(it, found[at]))),
     Buffer.from(active.json),

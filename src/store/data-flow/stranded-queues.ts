@@ -50,3 +50,12 @@ export async function readOpenHosts(db: Db, { fleet, n }: RolloutName): Promise<
     queues: [...undrainedOf(stranding), ...fullQueuesOf(congestion)],
   }));
 }
+
+/** Those of these collectors whose last report has a full queue. */
+export async function findCongested(db: Db, hosts: readonly string[]): Promise<string[]> {
+  const { rows } = await db.query<{ host: string }>(
+    "select host from flow_hosts where has_full_queue and host = any($1::uuid[])",
+    [hosts],
+  );
+  return rows.map(({ host }) => host);
+}

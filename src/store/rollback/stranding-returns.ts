@@ -1,12 +1,14 @@
-/** The hosts whose rollback would abandon an exporter's data on disk. */
+/** The hosts whose rollback would abandon an exporter's data on disk, or drop the lines that wait for it. */
 import { describeStrandedReturn, leftByReturn } from "../../domain/collector/stored-state.ts";
 import type { Db } from "../database.ts";
 import { findQueueSenders } from "../data-flow/abandoned-queues.ts";
 import { readFlowChanges } from "../data-flow/flow-changes.ts";
+import { findCongested } from "../data-flow/stranded-queues.ts";
 import type { Returns } from "./read-returns.ts";
 
 /** Parsing is slow, and a preview must be quick. */
 const MAX_PAIRS = 10;
+const DROPS_LINES = "the restart could drop log lines that found a queue on disk full";
 
 /** By host, a sentence about the exporters. Only the most common pairs of configurations are read. */
 export async function strandingReturns(db: Db, { returns, configs }: Returns): Promise<Map<string, string>> {
@@ -27,10 +29,16 @@ export async function strandingReturns(db: Db, { returns, configs }: Returns): P
     db,
     affected.map(({ uid }) => uid),
   );
-  return new Map(
+  const warnings = new Map(
     affected.flatMap(({ uid, abandoned }) => {
       const warning = describeStrandedReturn(leftByReturn(abandoned, senders.has(uid)));
       return warning === undefined ? [] : [[uid, warning] as const];
     }),
   );
+  for (const uid of await findCongested(
+    db,
+    returns.map((it) => it.uid),
+  ))
+    warnings.set(uid, [warnings.get(uid) ?? [], DROPS_LINES].flat().join("; "));
+  return warnings;
 }

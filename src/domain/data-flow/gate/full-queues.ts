@@ -1,6 +1,6 @@
 /**
  * A log receiver that stops drops the lines that wait for room in a full queue, and saves its position after them. No
- * setting prevents that, so the restart waits until the queue has room, unless a user gives those lines up.
+ * setting prevents that, so the restart waits until the queue has taken them, unless a user gives them up.
  */
 import { streamKey } from "../streams.ts";
 import { decodeReport } from "../wire.ts";

@@ -210,7 +210,7 @@ export const WAITS = {
     ),
   },
   full_queue: {
-    message: "an exporter's queue on disk is full, so a restart would drop the log lines that wait for room",
+    message: "a restart could drop log lines that found an exporter's queue on disk full",
     applies: (it) =>
       it.stage !== "sending" &&
       (isChecked(it) || it.stage === "sampling") &&

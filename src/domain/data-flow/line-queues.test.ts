@@ -1,0 +1,69 @@
+import { expect, test } from "vitest";
+import { queueSettingsOf } from "./components.ts";
+import { measure, type Baseline } from "./meter.ts";
+import { parseMetrics } from "./prometheus-text.ts";
+import { decodeReport, encodeReport } from "./wire.ts";
+
+const fromFiles = { logs: { receivers: ["file_log"], exporters: ["otlp"] } };
+const configOf = (pipelines: object = fromFiles, queue: object = { storage: "file_storage" }, fileLog = {}) => ({
+  receivers: { file_log: fileLog },
+  exporters: { otlp: { sending_queue: queue } },
+  connectors: { forward: null },
+  service: { pipelines },
+});
+
+/** The seconds of the readings whose report says that lines wait. A reading is its second, queue size and refusals. */
+function delayedAt(config: object, ...readings: [number, number, number][]): number[] {
+  let baseline: Baseline | undefined;
+  return readings.flatMap(([second, size, refused]) => {
+    const series = ["logs", "traces"].flatMap((signal) =>
+      Object.entries({ size, capacity: 1_000 }).map(
+        ([name, value]) => `otelcol_exporter_queue_${name}{exporter="otlp",data_type="${signal}"} ${value}\n`,
+      ),
+    );
+    const text = `otelcol_process_uptime ${second}\notelcol_exporter_enqueue_failed_log_records{exporter="otlp"} ${refused}\n`;
+    const reading = parseMetrics(text + series.join(""), queueSettingsOf(config));
+    if ("unavailable" in reading) throw new Error(reading.unavailable);
+    const timed = { ...reading, fromMs: second * 1_000, toMs: second * 1_000 };
+    const measured = measure(baseline, timed, { newRun: "a", minWindowMs: 0 });
+    ({ baseline } = measured);
+    const report = measured.summary && decodeReport(encodeReport({ ...measured.summary, restarts: 0 }));
+    return report && "exporters" in report ? report.exporters.flatMap((it) => (it.delaysLines ? second : [])) : [];
+  });
+}
+
+const forwarded = {
+  "logs/out": { receivers: ["forward"], exporters: ["otlp"] },
+  logs: { receivers: ["journald"], exporters: ["forward"] },
+};
+const separate = {
+  logs: { receivers: ["file_log"], exporters: ["debug"] },
+  "logs/out": { receivers: ["otlp"], exporters: ["otlp"] },
+};
+
+test.each([
+  ["is full", configOf(), 950, [60]],
+  ["is full behind a connector", configOf(forwarded), 950, [60]],
+  ["has room", configOf(), 800, []],
+  ["is in memory", configOf(fromFiles, {}), 950, []],
+  ["gets no lines", configOf(separate), 950, []],
+])("a report says whether lines wait for a queue that %s", (_, config, size, seconds) => {
+  expect(delayedAt(config, [60, size, 0])).toEqual(seconds);
+});
+
+test("lines wait until the receiver's longest pause has passed since the last refusal", () => {
+  const readings: [number, number, number][] = [
+    [60, 990, 100],
+    [65, 0, 200],
+    [110, 0, 200],
+    [115, 0, 200],
+  ];
+  expect(delayedAt(configOf(), ...readings)).toEqual([60, 65, 110]);
+  const patient = configOf(undefined, undefined, { retry_on_failure: { max_interval: "5m" } });
+  expect(delayedAt(patient, ...readings)).toEqual([60, 65, 110, 115]);
+});
+
+test("a refusal counts although no reading saw a full queue, also before the updater's start", () => {
+  expect(delayedAt(configOf(), [60, 0, 0], [120, 0, 100], [180, 0, 100])).toEqual([120]);
+  expect(delayedAt(configOf(), [900, 0, 100], [905, 0, 100], [965, 0, 100])).toEqual([905]);
+});
