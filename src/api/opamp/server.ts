@@ -96,19 +96,8 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
     say(refused);
   };
   const credentials = createCredentials(deps);
-  const intake = createIntake();
-  const beforeSending = async (): Promise<void> => {
-    await intake.resumed();
-    await deps.beforeSending?.();
-  };
-  const talk = createConversation(
-    { ...deps, beforeSending },
-    credentials,
-    () => void liveness.cutEnded().catch(onError),
-    onRefused,
-    onError,
-  );
-  const { registry, fold, delivery, receive } = talk;
+  const talk = createConversation(deps, credentials, () => void liveness.cutEnded().catch(onError), onRefused, onError);
+  const { registry, fold, delivery, receive, intake } = talk;
   const liveness: Liveness = createLiveness({
     ...deps,
     connections,
@@ -155,7 +144,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
 }
 
 function createConversation(
-  { pool, listener, settings, keys, log, now, beforeSending }: OpampDeps,
+  { pool, listener, settings, keys, log, now, beforeSending: announce }: OpampDeps,
   credentials: Credentials,
   cutEnded: () => void,
   onRefused: (refused: Refused) => void,
@@ -181,6 +170,8 @@ function createConversation(
   const { downloadTokenTtlMs, agentBaseUrls } = settings.artifacts;
   const publicUrl = settings.server.publicUrl;
   const sending = { downloadTokenTtlMs, agentBaseUrls, publicUrl };
+  const intake = createIntake();
+  const beforeSending = (): Promise<void> => Promise.resolve(intake.resumed()).then(announce);
   const delivery = createDelivery({ pool, listener, registry, keys, now, onError, beforeSending, settings: sending });
   const maskConfig = createMaskConfig(keys);
   const identity = createIdentity(
@@ -210,7 +201,7 @@ function createConversation(
     follow.sweep();
     return delivery.sweep();
   };
-  return { registry, fold, delivery, receive, sweep, handled, stop };
+  return { registry, fold, delivery, receive, intake, sweep, handled, stop };
 }
 
 type IdentityParts = Pick<

@@ -197,6 +197,7 @@ describe("over a WebSocket", () => {
     const endOfTurn = createDeferredWrites();
     const events = {
       endOfTurn,
+      intake: { resumed: () => undefined },
       onFrame: nobody,
       onPong: nobody,
       onFault: nobody,
