@@ -17,7 +17,8 @@ beforeAll(async () => {
   await site.sh("myrctl tokens create enrollment released > token");
   await site.commit({
     ...fleetFile("example", forContainer("otelcol-1")),
-    ...fleetFile("released", forContainer("released")),
+    // That release has no such setting. Its supervisor reports no components, and the test collector lacks `count`.
+    ...fleetFile("released", { ...forContainer("released"), "Fleet.countServices": undefined }),
   });
 });
 afterAll(() => site?.stop());
