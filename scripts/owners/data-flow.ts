@@ -19,7 +19,15 @@ export const DATA_FLOW_RULES: readonly OwnerRule[] = [
     owners: [
       ...flow("ledger.ts", "queue.ts", "rules/", "gate/baseline.ts", "streams.ts"),
       // These make and encode reports.
-      ...flow("bytes.ts", "exporter-errors.ts", "rejections.ts", "reporter.ts", "wire.ts", "predict/rehearse.ts"),
+      ...flow(
+        "bytes.ts",
+        "exporter-errors.ts",
+        "line-queues.ts",
+        "rejections.ts",
+        "reporter.ts",
+        "wire.ts",
+        "predict/rehearse.ts",
+      ),
       "src/sim/",
       // These compute figures for users, and decide nothing.
       ...flow("rates.ts", "gate/figures.ts"),

@@ -1,6 +1,6 @@
 /** What a component's settings say about its counters: when they move, and whether they prove a delivery. */
 import type { Blindness } from "../collector/catalog/columns.ts";
-import { durationAt, listAt, pipelinesOf, settingAt, textsAt, usedComponents } from "../collector/config.ts";
+import { durationAt, listAt, settingAt, textsAt, usedComponents } from "../collector/config.ts";
 import { rowOf, stepRowOf, typeOf } from "../collector/id.ts";
 import { bufferMs, selectionOf } from "../collector/steps.ts";
 import { WORK_SHARING } from "../collector/topics.ts";
@@ -96,38 +96,8 @@ export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
 export const queueFlushMs = (settings: unknown): number =>
   durationAt(settings, "sending_queue.batch.flush_timeout") ?? durationAt(settings, "batcher.flush_timeout") ?? 0;
 
-/**
- * What the metrics of queues do not show. `lineRetriesMs` has the exporters with a queue on disk that a log receiver
- * feeds, with that receiver's longest pause before a retry.
- */
-export type QueueSettings = Record<"batching" | "lineRetriesMs", ReadonlyMap<string, number>>;
-
-export const queueSettingsOf = (config: unknown): QueueSettings => ({
-  batching: batchingExporters(config),
-  lineRetriesMs: lineRetriesOf(config),
-});
-
-const DEFAULT_RETRY_MS = 30_000;
-/** A pause is random, up to this multiple of its interval. */
-const RETRY_JITTER = 1.5;
-
-function lineRetriesOf(config: unknown): Map<string, number> {
-  const pipelines = pipelinesOf(config).filter(({ signal }) => signal === "logs");
-  const retries = new Map<string, number>();
-  for (const receiver of pipelines.flatMap((it) => it.receivers).filter((id) => rowOf("receivers", id).dropsAtStop)) {
-    const intervalMs = durationAt(valueAt(config, ["receivers", receiver]), "retry_on_failure.max_interval");
-    const sources = new Set([receiver]);
-    for (const source of sources)
-      for (const id of pipelines.flatMap((it) => (it.receivers.includes(source) ? it.exporters : [])))
-        if (valueAt(config, ["connectors", id]) !== undefined) sources.add(id);
-        else if (hasPersistentQueue(valueAt(config, ["exporters", id])))
-          retries.set(id, Math.max(retries.get(id) ?? 0, RETRY_JITTER * (intervalMs ?? DEFAULT_RETRY_MS)));
-  }
-  return retries;
-}
-
 /** The exporters that batch in their queue, with how many batches each sends at once. A variable counts as one. */
-const batchingExporters = (config: unknown): Map<string, number> =>
+export const batchingExporters = (config: unknown): Map<string, number> =>
   new Map(
     usedComponents(config).flatMap(({ section, id, settings }) =>
       section === "exporters" && settingAt(settings, "sending_queue.batch") !== undefined

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { queueSettingsOf } from "./components.ts";
+import { queueSettingsOf } from "./queue-settings.ts";
 import { measure, type Baseline } from "./meter.ts";
 import { parseMetrics } from "./prometheus-text.ts";
 import { decodeReport, encodeReport } from "./wire.ts";
@@ -66,4 +66,30 @@ test("lines wait until the receiver's longest pause has passed since the last re
 test("a refusal counts although no reading saw a full queue, also before the updater's start", () => {
   expect(delayedAt(configOf(), [60, 0, 0], [120, 0, 100], [180, 0, 100])).toEqual([120]);
   expect(delayedAt(configOf(), [900, 0, 100], [905, 0, 100], [965, 0, 100])).toEqual([905]);
+});
+
+const FOR_EVER = { retry_on_failure: { enabled: true, max_elapsed_time: "0s" } };
+const through = (processor: string, receiver = "otlp") => ({
+  logs: { receivers: ["file_log", receiver], processors: [processor], exporters: ["otlp"] },
+});
+
+test.each([
+  ["are retried", configOf(through("resource"), undefined, FOR_EVER), 500, 7],
+  ["are retried, but nothing is sent", configOf(through("resource"), undefined, FOR_EVER), 0, 107],
+  ["are not retried", configOf(through("resource")), 500, 107],
+  ["follow a batch processor", configOf(through("batch"), undefined, FOR_EVER), 500, 107],
+  [
+    "may be those of a receiver that drops them",
+    configOf(through("resource", "k8s_events"), undefined, FOR_EVER),
+    500,
+    107,
+  ],
+])("refusals that %s", (_, config, sent, failed) => {
+  const series = Object.entries({ sent, enqueue_failed: 100, send_failed: 7 }).map(
+    ([name, value]) => `otelcol_exporter_${name}_log_records{exporter="otlp"} ${value}\n`,
+  );
+  const reading = parseMetrics(`otelcol_process_uptime 60\n${series.join("")}`, queueSettingsOf(config));
+  if ("unavailable" in reading) throw new Error(reading.unavailable);
+  const { summary } = measure(undefined, { ...reading, fromMs: 0, toMs: 0 }, { newRun: "a", minWindowMs: 0 });
+  expect(summary?.exporters).toMatchObject([{ failed, delaysLines: true }]);
 });

@@ -4,16 +4,16 @@
  */
 import type { ExporterFlow } from "./summary.ts";
 
-/** The queue of logs of an exporter that a log receiver feeds. `refused` counts since the collector's start. */
-export type LineQueue = {
+/** An exporter with a queue on disk that a log receiver feeds. */
+export type LineFeed = {
   id: string;
-  isFull: boolean;
-  refused: number;
   /** The receiver's longest pause before a retry. */
   retryMs: number;
-  /** The collector's uptime until which lines may wait. */
-  untilMs?: number | undefined;
+  /** The collector drops nothing that the queue refuses. */
+  isPushedBack: boolean;
 };
+/** `refused` counts since the collector's start. `untilMs`: the collector's uptime until which lines may wait. */
+export type LineQueue = LineFeed & { isFull: boolean; refused: number; untilMs?: number | undefined };
 
 /** `before`: the queues at the previous reading of the same run. A refusal counts from the reading that shows it. */
 export const followLineQueues = (
@@ -26,13 +26,17 @@ export const followLineQueues = (
     return { ...it, untilMs: it.isFull || it.refused > refused ? uptimeMs + it.retryMs : untilMs };
   });
 
-export const withDelayedLines = (
+/** The counts of a window, from the queues at its start and its end. Refusals that only slow the input are no failures. */
+export function withDelayedLines(
   exporters: readonly ExporterFlow[],
-  queues: readonly LineQueue[],
+  [before = [], now = []]: (readonly LineQueue[] | undefined)[],
   uptimeMs: number,
-): ExporterFlow[] =>
-  exporters.map((it) =>
-    it.signal === "logs" && queues.some(({ id, untilMs = 0 }) => id === it.id && uptimeMs <= untilMs)
-      ? { ...it, delaysLines: true }
-      : it,
-  );
+): ExporterFlow[] {
+  return exporters.map((it) => {
+    const [earlier, queue] = [before, now].map((all) => all.find(({ id }) => id === it.id && it.signal === "logs"));
+    if (queue === undefined) return it;
+    const retried = queue.isPushedBack && it.sent > 0 ? queue.refused - (earlier?.refused ?? 0) : 0;
+    const failed = Math.max(0, it.failed - retried);
+    return { ...it, failed, ...(uptimeMs <= (queue.untilMs ?? 0) && { delaysLines: true }) };
+  });
+}

@@ -61,7 +61,7 @@ export function measure(
   if (windowMs > FLOW_LIMITS.maxWindowMs) return { baseline, summary: undefined };
   const { uptimeMs, memoryBytes } = reading;
   const exporters = withBytes(
-    withDelayedLines(counted, lineQueues ?? [], uptimeMs),
+    withDelayedLines(counted, [from.lineQueues, lineQueues], uptimeMs),
     reading.byteCounters,
     from.byteCounters,
   );

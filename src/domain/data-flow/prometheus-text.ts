@@ -2,7 +2,7 @@
 import type { ByteCounter } from "./bytes.ts";
 import { addComplaints, COMPLAINING_KINDS, MERGED_POINTS, type Complaint } from "./complaints.ts";
 import type { Reading } from "./meter.ts";
-import type { QueueSettings } from "./components.ts";
+import type { QueueSettings } from "./queue-settings.ts";
 import type { LineQueue } from "./line-queues.ts";
 import { isFull, waitsOnlyForBatch } from "./queue.ts";
 import { SIGNALS, type Signal, type UnavailableReason, isCount } from "./summary.ts";
@@ -122,9 +122,9 @@ export function parseMetrics(
 }
 
 const lineQueuesIn = (components: ReadonlyMap<string, Counts>, queues: QueueSettings | undefined): LineQueue[] =>
-  Array.from(queues?.lineRetriesMs ?? [], ([id, retryMs]) => {
-    const { refused = 0, queueSize = 0, queueCapacity = 0 } = components.get(`exporter logs ${id}`) ?? {};
-    return { id, isFull: isFull({ queueSize, queueCapacity }), refused, retryMs };
+  (queues?.lineFeeds ?? []).map((it) => {
+    const { refused = 0, queueSize = 0, queueCapacity = 0 } = components.get(`exporter logs ${it.id}`) ?? {};
+    return { ...it, isFull: isFull({ queueSize, queueCapacity }), refused };
   });
 
 /** The failure counters that are not already part of a component's counts. */

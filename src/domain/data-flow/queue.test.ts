@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { queueSettingsOf } from "./components.ts";
+import { queueSettingsOf } from "./queue-settings.ts";
 import { parseMetrics } from "./prometheus-text.ts";
 import { findInReport } from "./rules/reports.ts";
 import { decodeReport, encodeReport } from "./wire.ts";

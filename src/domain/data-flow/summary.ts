@@ -20,7 +20,7 @@ export type ReceiverFlow = Component & {
 };
 export type ProcessorFlow = Component & { incoming: number; outgoing: number };
 /**
- * `failed` counts items that were given up, did not fit into the queue, or that the collector's log shows as rejected.
+ * `failed` counts items that were given up, did not fit into the queue (see `withDelayedLines`), or that the collector's log shows as rejected.
  * The queue is measured at the end of the window, in the exporter's own unit (requests by default). Its capacity is 0
  * if the exporter has no queue.
  */

@@ -94,7 +94,7 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
   const flow = holds.length === 1 ? shown.data_flow?.flow : undefined;
   if (flow === "outage") return { what, ...DURING_OUTAGE };
   if (flow === "undrained" || flow === "queue_full") {
-    const todo = `repair the backend; to give up the data, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
+    const todo = `repair the backend if it is still slow or down, and wait; to give up the data, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
     return { what, ...(flow === "queue_full" ? FULL_QUEUE : STRANDED_QUEUE), todo };
   }
   if (flow === "closed_endpoint") {
@@ -279,9 +279,9 @@ const STRANDED_QUEUE: Omit<Explained, "what"> = {
 };
 
 const FULL_QUEUE: Omit<Explained, "what"> = {
-  next: { what: "the host gets the offer a minute or two after its queue has room", atMs: null },
+  next: { what: "the host gets the offer up to three minutes after its queue has room", atMs: null },
   waitsFor: "host",
-  todo: "check why the backend is slow or down; once only such hosts are left, the rollout is held, and resume with a reason gives up those lines",
+  todo: "repair the backend if it is still slow or down, and wait; once only such hosts are left, the rollout is held, and resume with a reason gives up those lines",
 };
 
 /** The waits that the causes above do not describe in more detail. */

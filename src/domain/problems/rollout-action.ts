@@ -13,7 +13,8 @@ const FOR_FLOW: Partial<Record<FlowCause, string>> = {
   no_evidence: "send some traffic through the changed hosts, or check in your backend that their data arrives",
   blind: "check in your backend that the data arrives, and resume only if it does",
   undrained: "wait until the queue has drained; check its backend if that takes long",
-  queue_full: "check why the backend is slow or down; the rollout continues a minute or two after the queue has room",
+  queue_full:
+    "repair the backend if it is still slow or down, and wait; the rollout continues up to three minutes after the queue has room",
   closed_endpoint: "make the next fleet receive at the new endpoint too; the rollout then continues",
 };
 const FOR_LACK: Record<Lack, string> = {

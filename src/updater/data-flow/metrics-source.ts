@@ -23,7 +23,8 @@ import type { HostProcess } from "../host/host-process.ts";
 import { parseConfig } from "../install/collector-launch.ts";
 import { RETRY_LIMITS, scrape, SCRAPE_LIMITS } from "./scrape.ts";
 import { OfferSource, type Collector } from "./offer-source.ts";
-import { fileReceiversOf, queueSettingsOf, readsLines, type QueueSettings } from "../../domain/data-flow/components.ts";
+import { fileReceiversOf, readsLines } from "../../domain/data-flow/components.ts";
+import { queueSettingsOf, type QueueSettings } from "../../domain/data-flow/queue-settings.ts";
 
 type Unavailable = { unavailable: UnavailableReason };
 type Located = MetricsEndpoint & {

@@ -17,7 +17,8 @@ import { LineCounter } from "../../../src/updater/data-flow/line-counter.ts";
 import { portUseOf, readSockets } from "../../../src/updater/data-flow/port-use.ts";
 import type { Socket } from "../../../src/updater/host/ports.ts";
 import { systemClock } from "../../../src/updater/clock.ts";
-import { queueSettingsOf, readsLines } from "../../../src/domain/data-flow/components.ts";
+import { readsLines } from "../../../src/domain/data-flow/components.ts";
+import { queueSettingsOf } from "../../../src/domain/data-flow/queue-settings.ts";
 
 const RELEVANT = new RegExp(COMPLAINT_PATTERN);
 
