@@ -29,6 +29,8 @@ export type Site = {
   commit(files: Record<string, string>): Promise<void>;
   /** Runs `action` while the server is stopped and its address refuses connections. */
   duringOutage(action: () => Promise<unknown>): Promise<void>;
+  /** Runs `action` while the backend refuses connections. */
+  withoutBackend(action: () => Promise<unknown>): Promise<void>;
 };
 /** Registers a cleanup function. Cleanups run in reverse order. */
 export type OnEnd = (stop: () => Promise<unknown>) => void;
@@ -46,7 +48,9 @@ cp fleet.crt clone/ca.crt; install -m 644 "${trustedRootFile}" clone/trusted_roo
   );
 
   const exports: Export[] = [];
-  onEnd(await listen(createBackend(backendTls, exports), { host: ADDRESSES.backend, port: 443 }));
+  const openBackend = () => listen(createBackend(backendTls, exports), { host: ADDRESSES.backend, port: 443 });
+  let closeBackend = await openBackend();
+  onEnd(() => closeBackend());
   const openProxy = () => listen(createProxy(url, serverTls), { host: ADDRESSES.server, port: 443 });
   let closeProxy = await openProxy();
   onEnd(() => closeProxy());
@@ -74,6 +78,14 @@ cp fleet.crt clone/ca.crt; install -m 644 "${trustedRootFile}" clone/trusted_roo
       return items.filter(({ hostName }) => hostName.includes(host));
     },
     commit: committer(repository, api),
+    async withoutBackend(action) {
+      await closeBackend();
+      try {
+        await action();
+      } finally {
+        closeBackend = await openBackend();
+      }
+    },
     async duringOutage(action) {
       await closeProxy();
       try {
