@@ -66,9 +66,9 @@ describe.skipIf(cannotBoot).concurrent("the starter", () => {
     await test.expect.poll(hasFullQueue, PATIENT).toBe(true);
     const held = await holdChange();
     test.expect(held.rollout).toMatchObject({ state: "paused", holds: { data_flow: {} } });
-    const sent = await senders.stop();
     await setBackend(host, "up");
     await held.succeeds();
+    const sent = await senders.stop();
     await test.expect.poll(() => tally(host, sent).lost, PATIENT).toMatchObject({ file: 0 });
     test.expect(await loss()).toBeUndefined();
 
