@@ -31,6 +31,13 @@ test("names asked for at the same time get different ports", async () => {
   expect(Math.max(...ports)).toBeLessThan(30_000);
 });
 
+test.runIf(process.platform === "linux")("a port that is chosen but not used yet is not chosen again", async () => {
+  // So many random ports would almost certainly include a pair.
+  const ports = new Set<number>();
+  for (let n = 0; n < 500; n += 1) ports.add(await freePort());
+  expect(ports.size).toBe(500);
+});
+
 test("a remembered port that another process took is replaced, reported and saved", async () => {
   const lines: string[] = [];
   const before = await (await open()).take("api");

@@ -78,12 +78,26 @@ export async function accepts(address: string): Promise<void> {
   }
 }
 
+/** Returns a port that is free now. On Linux, no other caller gets it until this process exits. */
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < 100; tries += 1) {
     const port = randomInt(FIRST_PORT, LAST_PORT);
-    if (await isFree(port)) return port;
+    if ((await isFree(port)) && (await claim(port))) return port;
   }
   throw new Error(`no free port on 127.0.0.1 between ${FIRST_PORT} and ${LAST_PORT}`);
+}
+
+/**
+ * A chosen port can stay unused for a while, so another installation could choose it too. An abstract socket serves as
+ * the lock, because it has the same scope as the port and disappears with its process.
+ */
+function claim(port: number): Promise<boolean> {
+  if (process.platform !== "linux") return Promise.resolve(true);
+  const lock = createServer((socket) => socket.destroy()).unref();
+  return once(lock.listen(`\0myriarch-port-${port}`), "listening").then(
+    () => true,
+    (error: NodeJS.ErrnoException) => error.code !== "EADDRINUSE",
+  );
 }
 
 /** The code of the error that a server would get on this address now, if any. */
