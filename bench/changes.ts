@@ -1,13 +1,20 @@
 /**
- * What harmless changes lose on a booted host with the starter, and how long they close its ports. Arguments, for a
- * shorter run: the number of rounds, and the supervisor (`current` or `old`).
+ * What harmless changes lose on a booted host with the starter, how long they close its ports, and what its updater
+ * costs between them. Arguments, for a shorter run: the number of rounds, and the supervisor (`current` or `old`).
  */
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
 import { missingOf, NEEDS } from "../scripts/testing/requirements.ts";
 import { bootHost, DOWNLOADS, type Host, type HostOwner } from "../test/host/support/host.ts";
-import { startSenders, tally, type Senders, type Sent, type Tally } from "../test/host/support/numbered-records.ts";
+import {
+  NUMBERED_LOG,
+  startSenders,
+  tally,
+  type Senders,
+  type Sent,
+  type Tally,
+} from "../test/host/support/numbered-records.ts";
 import { WITH_FILES } from "../test/host/support/releases.ts";
 import { settled } from "../test/host/support/enrolled-host.ts";
 import { until } from "../test/host/support/server.ts";
@@ -30,6 +37,9 @@ const EVERY_MS = 20;
 const DRAIN_MS = 80_000;
 const COUNT_EVERY_MS = 5_000;
 const REOPEN_MS = 20_000;
+/** The updater reports more often for a while after a change. */
+const SETTLE_MS = 150_000;
+const IDLE_MS = 180_000;
 const RESTART = "systemctl restart opampsupervisor";
 
 const ends: (() => Promise<unknown>)[] = [];
@@ -135,10 +145,33 @@ async function withBackendUp(): Promise<Figure[]> {
   return await withRecords(starter.host, "backend up", (senders) => compare(starter, senders, bare, toBare));
 }
 
+/** Unlike in the benchmark `updater`, the collector is real, and the updater follows its positions in a log file. */
+async function atRest(): Promise<Figure[]> {
+  const ownEnds: typeof ends = [];
+  const { host } = await starterHost({ onTestFinished: (end) => void ownEnds.push(() => end({ task: {} })) }, "idle");
+  try {
+    const show = (name: string): string => `systemctl show --value -p ${name} myriarch-updater`;
+    const cpuMs = async (): Promise<number> => Number(await host.run(show("CPUUsageNSec"))) / 1e6;
+    await host.run(`echo line >${NUMBERED_LOG}`);
+    await delay(SETTLE_MS);
+    const before = await cpuMs();
+    await delay(IDLE_MS);
+    const percent = (100 * ((await cpuMs()) - before)) / IDLE_MS;
+    const kib = Number(await host.run(`awk '/^VmRSS/ {print $2}' /proc/$(${show("MainPID")})/status`));
+    return [
+      atMost("idle updater: CPU", percent, 0.2, "% of a core"),
+      atMost("idle updater: memory", kib / 1_024, 80, "MiB"),
+    ];
+  } finally {
+    for (const end of ownEnds.toReversed()) await end();
+  }
+}
+
 const lacking = missingOf(NEEDS["host"]);
 if (lacking.length > 0) throw new Error(`this benchmark needs ${lacking.join(", ")}`);
 try {
   useSite(await openSite((end) => ends.push(end)));
+  for (const figure of await atRest()) console.log(JSON.stringify(figure));
   const figures = await Promise.all([withBackendUp(), duringOutage("down", ROUNDS), duringOutage("silent", ROUNDS)]);
   for (const figure of figures.flat()) console.log(JSON.stringify(figure));
   console.log(`Load average ${loadavg()[2]?.toFixed(1)}.`);

@@ -25,7 +25,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   platforms: [...HOST, "x86-64", "apt-get"],
   containers: CONTAINERS,
   kubernetes: [...CONTAINERS, "cgroup v1"],
-  compose: ["Linux", "go", "nc", "nginx", "curl", "openssl", "bash"],
+  compose: ["Linux", "go", "micromamba", "nc", "nginx", "curl", "openssl", "bash"],
   compat: ["micromamba"],
   interop: ["go", "python3", "micromamba"],
 };

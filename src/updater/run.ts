@@ -180,7 +180,8 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
     const watching = watchHost(updater, mending, settings, { host, state, backoff, signal, ...container });
     const errors = wireExporterErrors(settings, diagnostics, host);
     const [isUpdating, consent] = [() => updater.activity !== undefined, () => diagnostics.redaction()];
-    const measuring = [flow.run(isUpdating, signal, errors, consent), diagnostics.run(), guard?.run(signal)];
+    const guarding = guard?.run(signal, () => diagnostics.restart());
+    const measuring = [flow.run(isUpdating, signal, errors, consent), diagnostics.run(), guarding];
     await seeded;
     await notifier.ready();
     ready();

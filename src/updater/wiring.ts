@@ -22,7 +22,7 @@ import type { Downloader } from "./install/download.ts";
 import type { Perform } from "./disk/effect.ts";
 import { fileTail, journalTail, type JournalOptions, type LogTail } from "./data-flow/log-tail.ts";
 import { createRejectionSource } from "./data-flow/rejection-source.ts";
-import { createMetricsSource, readExporters, type MetricsSourceDeps } from "./data-flow/metrics-source.ts";
+import { createCounterReader, createMetricsSource, type MetricsSourceDeps } from "./data-flow/metrics-source.ts";
 import { COMPLAINT_PATTERN } from "../domain/data-flow/complaint-log.ts";
 import { ComplaintSource } from "./data-flow/complaint-source.ts";
 import { FlowReporting } from "./data-flow/report-flow.ts";
@@ -50,7 +50,7 @@ import { credentialProblems, readTls, readToken } from "./setup/credentials.ts";
 import { logOutput } from "../files/log-output.ts";
 import type { Queue } from "../domain/sampling/reload.ts";
 import { CountSource } from "./data-flow/count-source.ts";
-import { RestartGuard } from "./queues/restart-guard.ts";
+import { RestartGuard, type GuardDeps } from "./queues/restart-guard.ts";
 import { settingAt } from "../domain/collector/config.ts";
 
 export type UpdaterParts = {
@@ -71,7 +71,7 @@ type Hooks = ProcessManagerOptions["hooks"];
 export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPorts, hooks?: Hooks): UpdaterParts {
   const files = settings.supervisor.manager === "windows" ? patientFiles(ports.files, systemClock) : ports.files;
   const folder: StateFolder = { folder: settings.stateDir, files, log };
-  const onStop = (): void => guard?.noteStop();
+  const onStop = async (): Promise<void> => await guard?.prepareStop();
   const service = ports.service(createService(settings, { log, perform: ports.perform, onStop }, hooks));
   const rootKeeper = keeperOf(settings, log);
   const mending = mendingOf(settings, { service, files, log });
@@ -111,14 +111,15 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
     spoolDir: spoolOf(settings),
   };
   const metrics = metricsOf(settings, host, launch);
-  const queues: UpdaterParts["queues"] = () => readExporters(metrics);
-  const guard = guardOf(settings, { host, folder, launch });
-  return { host, folder, mending, rootKeeper, launch, queues, guard, flow: flowOf(settings, host, metrics) };
+  const readCounters = createCounterReader(metrics);
+  const queues: UpdaterParts["queues"] = async () => (await readCounters())?.exporters;
+  const guard = guardOf(settings, { host, folder, launch, readCounters });
+  return { host, folder, mending, rootKeeper, launch, queues, guard, flow: flowOf(settings, host, metrics, guard) };
 }
 
 function guardOf(
   settings: UpdaterSettings,
-  { host, ...parts }: Pick<UpdaterParts, "host" | "folder" | "launch">,
+  { host, ...parts }: Pick<UpdaterParts, "host" | "folder" | "launch"> & Pick<GuardDeps, "readCounters">,
 ): RestartGuard | undefined {
   const { files, clock, log, layout, preflight, service } = host;
   const { storageDir, command } = settings.supervisor;
@@ -157,7 +158,12 @@ const metricsOf = (
   clock,
 });
 
-function flowOf(settings: UpdaterSettings, { clock, log }: HostDeps, metrics: MetricsSourceDeps): FlowReporting {
+function flowOf(
+  settings: UpdaterSettings,
+  { clock, log }: HostDeps,
+  metrics: MetricsSourceDeps,
+  guard: RestartGuard | undefined,
+): FlowReporting {
   const source = createMetricsSource(metrics);
   const tails = collectorTailsOf(settings, { pattern: PARTIAL_SUCCESS });
   const warnings = collectorTailsOf(settings, { pattern: COMPLAINT_PATTERN, newestFirst: true });
@@ -165,6 +171,7 @@ function flowOf(settings: UpdaterSettings, { clock, log }: HostDeps, metrics: Me
   return new FlowReporting({
     source,
     complaints,
+    positions: guard?.positions,
     services: new CountSource({ ...metrics, log }),
     rejections: createRejectionSource({ tails, clock, log }),
     clock,
@@ -262,7 +269,7 @@ const containerLog = (logFile: string, log: Log): FollowOutput =>
     stderr: logOutput("stderr").write,
   });
 
-type ServiceDeps = { log: Log; perform: Perform; onStop: () => void };
+type ServiceDeps = { log: Log; perform: Perform; onStop: () => Promise<void> };
 
 function createService(settings: UpdaterSettings, deps: ServiceDeps, hooks: Hooks): ServiceManager {
   const { supervisor, installDir, binary, runDir } = settings;

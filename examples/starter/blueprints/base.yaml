@@ -98,9 +98,9 @@ spec:
       config:
         receivers:
           file_log:
-            # Adds the rotated name of each file, such as app.log.1 or app.log-20270103.gz, for a rotation during a restart.
+            # Adds the rotated names of each file, such as app.log.2 or app.log-20270103.gz, for a rotation during a restart.
             include: >-
-              {{ parameters.logFiles | push: '' | join: '{.1,[._-]20*[0-9.][0-9]}{,.gz}\n' | split: '\n'
+              {{ parameters.logFiles | push: '' | join: '{.[0-9],.[0-9][0-9],[._-]20*[0-9.][0-9]}{,.gz}\n' | split: '\n'
               | concat: parameters.logFiles | sort }}
             # Continues in a compressed file where it left the plain one.
             compression: auto
@@ -109,7 +109,7 @@ spec:
             start_at: beginning
             # A restart that hangs on a silent backend is ended between two polls, when all lines are in the queue.
             poll_interval: 500ms
-            # Waits while the queue is full. So does a rollout, because a restart would drop the waiting lines.
+            # Waits while the queue is full. So does a rollout, because a restart would repeat lines.
             retry_on_failure: {enabled: true, max_elapsed_time: 0s}
         service:
           pipelines:

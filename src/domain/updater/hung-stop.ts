@@ -16,19 +16,24 @@ export type EarlyKill = {
 
 /** A working backend answers in this time. It gets the requests that a kill interrupts a second time. */
 const CLOSED_MS = 1_500;
-const DEFAULT_POLL_MS = 200;
+export const DEFAULT_POLL_MS = 200;
 const LONGEST_SETTLE_MS = 400;
 
 type Used = Component & { settings: unknown };
 const pollMs = ({ settings }: Used): number => durationAt(settings, "poll_interval") ?? DEFAULT_POLL_MS;
 
-/** Undefined if a kill could lose data that an orderly stop would deliver, or if no sender waits for a port. */
-export function earlyKillOf(written: unknown): EarlyKill | undefined {
+/** False if a kill could lose data that an orderly stop would deliver. */
+export function holdsNothingInMemory(written: unknown): boolean {
   const config = respell(written);
   const used = usedComponents(config);
   const listed = (["processors", "connectors"] as const).flatMap((section) => listedIds(config, section));
-  if (!listed.every((id) => used.some((it) => it.id === id)) || !used.every(survivesKill)) return undefined;
-  const receivers = used.filter(({ section }) => section === "receivers");
+  return listed.every((id) => used.some((it) => it.id === id)) && used.every(survivesKill);
+}
+
+/** Undefined if a kill could lose data, or if no sender waits for a port. */
+export function earlyKillOf(written: unknown): EarlyKill | undefined {
+  if (!holdsNothingInMemory(written)) return undefined;
+  const receivers = usedComponents(respell(written)).filter(({ section }) => section === "receivers");
   const ports = receivers
     .flatMap(({ section, id, settings }) => listenersOf(section, id, settings))
     .flatMap(({ tcpEndpoint = "" }) => /:([1-9]\d*)$/.exec(tcpEndpoint)?.[1] ?? [])

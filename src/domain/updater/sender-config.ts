@@ -11,11 +11,15 @@ export const SENDER_CONFIG_FILE = "myriarch-queue-sender.yaml";
 const STORAGE = "file_storage/myriarch-sender";
 const RETRY = { enabled: true, initial_interval: "1s", max_interval: "5s", max_elapsed_time: "0s" };
 
-/** The name that `file_storage` gives a queue's file. */
+/** The name that `file_storage` gives a component's file. */
+export function storageFileName(...parts: string[]): string {
+  const escape = (it: string): string => `~${it.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}`;
+  return parts.join("_").replaceAll(/[^\w.-]/gu, escape);
+}
+
 export function queueFileName({ id, signal }: QueueName): string {
   const { type, name = "" } = parseId(id);
-  const escape = (it: string): string => `~${it.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}`;
-  return `exporter_${type}_${name}_${signal}`.replaceAll(/[^\w.-]/gu, escape);
+  return storageFileName("exporter", type, name, signal);
 }
 
 const mapOf = (value: unknown): Readonly<Record<string, unknown>> => (isMap(value) ? value : {});

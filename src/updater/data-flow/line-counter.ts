@@ -2,13 +2,13 @@
  * Counts the lines appended to the files that the collector reads. Linux only. A file is opened only through one of the
  * collector's own read-only descriptors, which proves that the collector may read it. No content is kept.
  */
-import { constants, lstatSync, readdirSync, readlinkSync, statSync, type BigIntStats } from "node:fs";
+import { constants, readdirSync, readlinkSync, statSync, type BigIntStats } from "node:fs";
 import { open, stat, statfs, type FileHandle } from "node:fs/promises";
 import type { FileReceiver } from "../../domain/data-flow/components.ts";
 import { FileLedger, type OpenFile } from "../../domain/data-flow/file-ledger.ts";
 import type { FileLines } from "../../domain/data-flow/offered.ts";
 import type { Clock } from "../clock.ts";
-import { visible, descriptorsOf } from "../host/ports.ts";
+import { descriptorsOf, isReadOnlyFile } from "../host/ports.ts";
 
 /** `run` identifies the process, also if its pid is reused. `isBatched`: it keeps only some of its files open. */
 export type Reader = { pid: number; run: string; receivers?: readonly FileReceiver[]; isBatched?: boolean };
@@ -50,7 +50,7 @@ export class LineCounter {
   async count(reader: Reader | undefined): Promise<FileLines> {
     this.quiet = undefined;
     const files: Found[] = [];
-    for (const { link, path } of reader === undefined ? [] : readOnlyDescriptors(reader.pid)) {
+    for (const { link, path } of reader === undefined ? [] : descriptorsOf(reader.pid).filter(isReadOnlyFile)) {
       // The collector may close the descriptor at any moment.
       const file = await this.follow(link, path).catch(() => undefined);
       if (file !== undefined) files.push(file);
@@ -81,7 +81,7 @@ export class LineCounter {
       for (const name of readdirSync(`/proc/${reader.pid}/fd`)) {
         const link = `/proc/${reader.pid}/fd/${name}`;
         const path = readlinkSync(link);
-        if (!ORDINARY_PATH.test(path) || !isReadOnly(link)) continue;
+        if (!isReadOnlyFile({ link, path })) continue;
         const file = byPath.get(path);
         if (file === undefined) return false;
         const found = statSync(link, { bigint: true });
@@ -120,7 +120,7 @@ export class LineCounter {
     }
     const handle = await open(link, FLAGS);
     const isSame = await handle.stat({ bigint: true }).then(
-      (it) => idOf(it) === id && isReadOnly(link),
+      (it) => idOf(it) === id && isReadOnlyFile({ link, path }),
       () => false,
     );
     if (!isSame) return handle.close().then(() => undefined);
@@ -214,12 +214,3 @@ function skippedBy(receivers: readonly FileReceiver[]): RegExp {
   const part = receivers.some((it) => it.joinsParts) ? "|[^ \n]{20,35} std(?:out|err) P " : "";
   return new RegExp(`\n(?=${blank}\n${part})`, "g");
 }
-
-/** The mode of a link in `/proc/PID/fd` shows how the descriptor was opened. */
-const isReadOnly = (link: string): boolean =>
-  ((lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o600) === 0o400;
-
-const ORDINARY_PATH = /^\/(?!proc\/|sys\/|dev\/(?!shm\/))/;
-
-const readOnlyDescriptors = (pid: number): { link: string; path: string }[] =>
-  descriptorsOf(pid).filter(({ link, path }) => ORDINARY_PATH.test(path) && visible(() => isReadOnly(link), false));

@@ -12,7 +12,7 @@ import { parseMetrics } from "../../domain/data-flow/prometheus-text.ts";
 import { DEFAULT_SAMPLING, logSamplingOf, type LogSampling } from "../../domain/data-flow/rejection-log.ts";
 import type { UnavailableReason } from "../../domain/data-flow/summary.ts";
 import { expandVariables, type Environment } from "../../domain/updater/collector-launch.ts";
-import { runningId } from "../../domain/updater/collector-runs.ts";
+import { runningId, type CollectorRuns } from "../../domain/updater/collector-runs.ts";
 import { hasCounting, usedComponents } from "../../domain/collector/config.ts";
 import type { Clock } from "../clock.ts";
 import { readForeignFile } from "../disk/files.ts";
@@ -74,7 +74,7 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
       known !== undefined && "sampling" in known.endpoint ? known.endpoint.sampling : DEFAULT_SAMPLING,
     async read() {
       const runs = (await watch?.())?.runs;
-      const key = `${runs && runningId(runs)} ${stampOf(effectiveConfig)}`;
+      const key = keyOf(runs, deps);
       const endpoint = known?.key === key ? known.endpoint : await locate(deps);
       const fromMs = clock.monotonicMs();
       const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint, limits);
@@ -99,14 +99,25 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
   };
 }
 
-/** The exporters' counters right now. It leaves the state of a `MetricsSource` alone. Undefined if they are unknown. */
-export async function readExporters(deps: MetricsSourceDeps): Promise<TimedReading["exporters"] | undefined> {
-  const endpoint = await locate(deps);
-  const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint);
-  const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text, queuesOf(endpoint), counts(endpoint));
-  return "unavailable" in reading ? undefined : reading.exporters;
+/** Reads only the counters, and leaves the state of a `MetricsSource` alone. They are undefined if they are unknown. */
+export function createCounterReader(deps: MetricsSourceDeps): () => Promise<TimedReading | undefined> {
+  let known: { key: string; endpoint: Located } | undefined;
+  return async () => {
+    const key = keyOf((await deps.watch?.())?.runs, deps);
+    const endpoint = known?.key === key ? known.endpoint : await locate(deps);
+    known = undefined;
+    if ("unavailable" in endpoint) return undefined;
+    const fromMs = deps.clock.monotonicMs();
+    const scraped = await scrape(endpoint);
+    const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text, endpoint.queues, endpoint.counts);
+    if ("unavailable" in reading) return undefined;
+    known = { key, endpoint };
+    return { ...reading, fromMs, toMs: deps.clock.monotonicMs() };
+  };
 }
 
+const keyOf = (runs: CollectorRuns | undefined, { effectiveConfig }: MetricsSourceDeps): string =>
+  `${runs && runningId(runs)} ${stampOf(effectiveConfig)}`;
 const counts = (it: Located | Unavailable): boolean => "counts" in it && it.counts;
 const queuesOf = (it: Located | Unavailable): QueueSettings | undefined => ("queues" in it ? it.queues : undefined);
 

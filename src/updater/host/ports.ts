@@ -2,7 +2,7 @@
  * Finds the processes that listen on this machine's ports. A port conflict keeps the supervisor or the collector from
  * starting, often with a misleading error.
  */
-import { closeSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
+import { closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import { basename } from "node:path";
 import { listProcesses, runPlainly } from "./processes.ts";
 import type { HostProcess, PortHolder } from "./host-process.ts";
@@ -59,14 +59,22 @@ export function readTable(path: string): string {
 
 type Listener = Pick<PortHolder, "port" | "on">;
 
+/** `link` is in `/proc`. */
+export type Descriptor = { link: string; path: string };
+const ORDINARY_PATH = /^\/(?!proc\/|sys\/|dev\/(?!shm\/))/;
+
 /** A process's descriptors. Synchronous, because a machine can have tens of thousands of open files. */
-export function descriptorsOf(pid: number): { link: string; path: string }[] {
+export function descriptorsOf(pid: number): Descriptor[] {
   const folder = `/proc/${pid}/fd`;
   return visible(() => readdirSync(folder), []).map((name) => {
     const link = `${folder}/${name}`;
     return { link, path: visible(() => readlinkSync(link), "") };
   });
 }
+
+/** A descriptor's link has the permissions that it was opened with. */
+export const isReadOnlyFile = ({ link, path }: Descriptor): boolean =>
+  ORDINARY_PATH.test(path) && (visible(() => lstatSync(link).mode, 0) & 0o600) === 0o400;
 
 export const socketInodesOf = (pid: number): string[] =>
   descriptorsOf(pid).flatMap(({ path }) => /^socket:\[(\d+)\]$/.exec(path)?.[1] ?? []);

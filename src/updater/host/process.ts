@@ -43,7 +43,7 @@ export type ProcessManagerOptions = {
   /** Runs process starts and signals, so that tests can inject faults. */
   perform?: Perform;
   /** Called just before the supervisor is stopped. */
-  onStop?: () => void;
+  onStop?: () => Promise<void>;
   /** Set in a container, to read the supervisor's piped output. Otherwise the output goes only to the log file. */
   follow?: FollowOutput | undefined;
   imageDir?: string | undefined;
@@ -252,7 +252,7 @@ class ProcessManager implements ServiceManager {
     if (child.exitCode !== null || child.signalCode !== null) return;
     const exited = once(child, "exit");
     const cut = new AbortController();
-    this.options.onStop?.();
+    await this.options.onStop?.();
     await this.perform("signal", "SIGINT supervisor", async () => child.kill("SIGINT"));
     const late = this.options.clock.sleep(this.options.stopTimeoutMs, cut.signal).then(
       async () => {

@@ -14,6 +14,8 @@ export type ProgramRun = {
   keep?: { stream: "stdout" | "both"; maxBytes: number; isLimit?: boolean } | undefined;
   /** Ends the program like a timeout. */
   signal?: AbortSignal | undefined;
+  /** Its standard input. */
+  input?: Uint8Array;
   onOutput?: (text: string) => void;
 };
 export type ProgramResult = {
@@ -44,10 +46,10 @@ export async function runProgram(run: ProgramRun, clock: Clock): Promise<Program
 }
 
 async function runOnce(run: ProgramRun): Promise<ProgramResult> {
-  const { file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP, signal, onOutput } = run;
+  const { file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP, signal, input, onOutput } = run;
   return await new Promise((resolve, reject) => {
     const child = spawn(file, args, {
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe"],
       // A detached process has no console on Windows, and PowerShell then exits with code 0 without running anything.
       detached: process.platform !== "win32",
       windowsHide: true,
@@ -56,6 +58,7 @@ async function runOnce(run: ProgramRun): Promise<ProgramResult> {
       ...(uid === undefined ? {} : { uid }),
       ...(gid === undefined ? {} : { gid }),
     });
+    child.stdin?.on("error", () => undefined).end(input); // the exit code shows a program that ends early
     const chunks: Buffer[] = [];
     let bytes = 0;
     let timedOut = false;
@@ -65,9 +68,9 @@ async function runOnce(run: ProgramRun): Promise<ProgramResult> {
       onOutput?.(chunk.toString("utf8"));
       if (keep.isLimit === true && bytes > keep.maxBytes && !timedOut) cutOff();
     };
-    child.stdout.on("data", take);
-    if (keep.stream === "both") child.stderr.on("data", take);
-    else child.stderr.resume();
+    child.stdout?.on("data", take);
+    if (keep.stream === "both") child.stderr?.on("data", take);
+    else child.stderr?.resume();
     const endGroup = () => {
       if (child.pid === undefined) return;
       try {

@@ -22,7 +22,7 @@ export type SystemdOptions = {
   list?: typeof listProcesses;
   perform?: Perform;
   /** Called just before the supervisor is stopped. */
-  onStop?: () => void;
+  onStop?: () => Promise<void>;
 };
 
 const SIGINT = "2";
@@ -112,13 +112,14 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
       await systemctl.must("start");
     },
     stop: async () => {
-      options.onStop?.();
+      await options.onStop?.();
       if ((await systemctl.show("KillSignal")).get("KillSignal") !== SIGINT) await systemctl.interrupt();
       await systemctl.must("stop");
       await endOrphans();
       hasStopped = true;
     },
     restartAtomically: async () => {
+      await options.onStop?.();
       await systemctl.call(["reset-failed", service]);
       await systemctl.must("restart");
     },

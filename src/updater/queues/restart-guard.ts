@@ -1,14 +1,18 @@
-/** Follows the collector's configuration, so that a restart neither hangs nor leaves a queue on disk unsent. Linux only. */
+/** Follows the collector's configuration, so that a restart does not hang, skip lines or leave a queue unsent. Linux only. */
 import { hash } from "node:crypto";
 import { stat } from "node:fs/promises";
-import { addsSettings, earlyKillOf, type EarlyKill } from "../../domain/updater/hung-stop.ts";
+import { addsSettings, earlyKillOf, holdsNothingInMemory, type EarlyKill } from "../../domain/updater/hung-stop.ts";
+import { rewindableReaders } from "../../domain/updater/log-positions.ts";
 import { readForeignFile } from "../disk/files.ts";
 import type { StateFolder } from "../disk/state-file.ts";
 import type { CollectorWatch } from "../host/collector-watch.ts";
 import { endHungStop } from "../host/hung-stop.ts";
+import type { HostProcess } from "../host/host-process.ts";
 import { inspect } from "../host/processes.ts";
 import { watchFile } from "../host/watch-file.ts";
 import { AbandonedQueues } from "./abandoned-queues.ts";
+import { PositionGuard, type PositionDeps } from "./position-guard.ts";
+import type { Restart } from "./rewinds.ts";
 import { runSender, type SenderDeps } from "./run-sender.ts";
 import { readRunningConfig } from "./running-config.ts";
 import { keepCopies, sendCopy } from "./send-copy.ts";
@@ -18,18 +22,25 @@ export type GuardDeps = SenderDeps & {
   effectiveConfig: string;
   savedConfig: string;
   watch: CollectorWatch;
+  readCounters: PositionDeps["readCounters"];
   /** Whether the supervisor applies a configuration with SIGHUP, so that closed ports do not mean a stop. */
   reloads: () => Promise<boolean>;
 };
 
 export class RestartGuard {
   readonly queues: AbandonedQueues;
+  readonly positions: PositionGuard;
   private readonly deps: GuardDeps;
   private readonly digests = { running: "", saved: "" };
+  private holdsNothing = false;
   private killable: { kill: EarlyKill; writtenMs: number } | undefined;
 
   constructor(deps: GuardDeps) {
     this.deps = deps;
+    this.positions = new PositionGuard({
+      ...deps,
+      mayRestart: async () => this.holdsNothing && (await this.plainCollector()) !== undefined,
+    });
     this.queues = new AbandonedQueues({
       ...deps,
       send: async (queue, signal) => {
@@ -42,8 +53,11 @@ export class RestartGuard {
   }
 
   /** Resolves when `signal` is aborted. */
-  async run(signal: AbortSignal): Promise<void> {
-    let turn = this.queues.load().catch(this.warn);
+  async run(signal: AbortSignal, restart: Restart): Promise<void> {
+    let turn = this.positions
+      .load()
+      .then(() => this.queues.load())
+      .catch(this.warn);
     const follow = (path: string, read: () => Promise<void>): (() => void) => {
       const readInTurn = (): void => void (turn = turn.then(read).catch(this.warn));
       readInTurn();
@@ -52,12 +66,13 @@ export class RestartGuard {
     const { effectiveConfig, savedConfig } = this.deps;
     const watches = [follow(effectiveConfig, () => this.readConfig()), follow(savedConfig, () => this.readSaved())];
     await turn;
-    await this.queues.run(signal);
+    await Promise.all([this.queues.run(signal), this.positions.run(signal, restart)]);
     for (const end of watches) end();
   }
 
   /** Call just before the supervisor is stopped. */
-  noteStop(): void {
+  async prepareStop(): Promise<void> {
+    await this.positions.prepareStop();
     this.watchStop().catch(this.warn);
   }
 
@@ -81,6 +96,8 @@ export class RestartGuard {
     const running = await readRunningConfig(this.deps.effectiveConfig);
     const kill = running && earlyKillOf(running.config);
     this.killable = kill && { kill, writtenMs: running.writtenMs };
+    this.holdsNothing = running !== undefined && holdsNothingInMemory(running.config);
+    this.positions.noteReaders(rewindableReaders(running?.config));
     if (running === undefined || running.digest === this.digests.running) return;
     this.digests.running = running.digest;
     this.queues.noteConfig(running.outlets, running.writtenMs);
@@ -96,16 +113,23 @@ export class RestartGuard {
       this.watchStop((await stat(savedConfig)).mtimeMs).catch(this.warn);
   }
 
+  /** The running collector, unless its arguments add to the effective configuration. */
+  private async plainCollector(): Promise<(HostProcess & { sinceMs: number }) | undefined> {
+    const { run } = (await this.deps.watch()).runs;
+    const collector = run && inspect(Number.parseInt(run.id));
+    if (collector === undefined || run?.id !== `${collector.pid} ${collector.started}`) return undefined;
+    return addsSettings(collector.args) ? undefined : { ...collector, sinceMs: run.sinceMs };
+  }
+
   /** `savedMs`: when the supervisor got the configuration for which it stops the collector. */
   private async watchStop(savedMs?: number): Promise<void> {
-    const [{ watch, reloads, clock }, { killable }] = [this.deps, this];
+    const [{ reloads, clock }, { killable }] = [this.deps, this];
     if (killable === undefined) return;
-    const { run } = (await watch()).runs;
-    const collector = run && inspect(Number.parseInt(run.id));
-    if (collector === undefined || run?.id !== `${collector.pid} ${collector.started}`) return;
-    const seenMs = Number(clock.nowNanos() / 1_000_000n) - (clock.monotonicMs() - run.sinceMs);
+    const collector = await this.plainCollector();
+    if (collector === undefined) return;
+    const seenMs = Number(clock.nowNanos() / 1_000_000n) - (clock.monotonicMs() - collector.sinceMs);
     const isReplaced = savedMs !== undefined && Math.max(seenMs, killable.writtenMs) >= savedMs;
-    if (isReplaced || addsSettings(collector.args)) return;
+    if (isReplaced) return;
     const isReload = async (): Promise<boolean> => savedMs !== undefined && (await reloads());
     await endHungStop(collector, killable.kill, { ...this.deps, isReload });
   }

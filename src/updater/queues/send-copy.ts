@@ -1,7 +1,6 @@
 /**
  * Sends an abandoned queue from a copy. The original may be read-only for the updater, and a lock on it would keep the
- * managed collector from starting if the change is applied again. A configuration chooses the path, so only the
- * supervisor's account reads or deletes it.
+ * managed collector from starting if the change is applied again.
  */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -9,16 +8,14 @@ import type { Progress } from "../../domain/data-flow/queue.ts";
 import type { AbandonedQueue } from "../../domain/updater/abandoned-queues.ts";
 import { expandVariables } from "../../domain/updater/collector-launch.ts";
 import { queueFileName } from "../../domain/updater/sender-config.ts";
-import { asAccount } from "../host/account.ts";
-import { runProgram } from "../host/run-program.ts";
 import type { CollectorLaunch } from "../install/collector-launch.ts";
 import { runSender, type SenderDeps } from "./run-sender.ts";
 import type { RunningConfig } from "./running-config.ts";
+import { shell } from "./storage-shell.ts";
 
 const PREFIX = "myriarch-queue-copy-";
 /** Room for the managed collector's own queues. */
 const RESERVE_BYTES = 128 * 1024 ** 2;
-const COMMAND_MS = 600_000;
 /** A collector locks the files that it has open, so `flock` waits for one that is still stopping. */
 const COPY =
   'flock -w 15 "$1" true && mkdir -p -m 700 "$2" && cp "$1" "$3.part" && sync "$3.part" && mv "$3.part" "$3"';
@@ -52,7 +49,7 @@ export async function sendCopy(
       return { isDone: true, delivered: 0, dropped: 0 };
     if ((await deps.files.freeBytes(deps.storageDir)) < found.size + RESERVE_BYTES)
       throw new Error(`${deps.storageDir} has no room for a copy of ${found.size} bytes`);
-    await shell(deps, COPY, [source, directory, copy], signal);
+    await shell(deps, COPY, [source, directory, copy], { signal });
   }
   const progress = await runSender({ config, queues: [sender], directory }, deps, signal);
   if (progress.dropped > 0) await shell(deps, 'rm "$1"', [copy]);
@@ -83,10 +80,3 @@ const identify = (path: string): Promise<{ id: string; size: number } | undefine
     ({ dev, ino, size }) => ({ id: `${dev} ${ino}`, size }),
     (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : Promise.reject(error)),
   );
-
-async function shell(deps: SenderDeps, script: string, paths: readonly string[], signal?: AbortSignal): Promise<void> {
-  const account = { ...(await deps.launch()), environment: { PATH: "/usr/bin:/bin" } };
-  const run = { file: "/bin/sh", args: ["-c", script, "sh", ...paths], timeoutMs: COMMAND_MS, signal };
-  const { code, output } = await runProgram(asAccount(account, run), deps.clock);
-  if (code !== 0) throw new Error(output.trim() || `${paths[0]} is in use`);
-}

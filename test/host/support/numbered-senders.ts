@@ -37,7 +37,8 @@ async function send(): Promise<Sent> {
     answers.push(isAccepted(recordOf("once", n)));
     await delay(everyMs);
   }
-  await provider.shutdown();
+  // A full queue can refuse the last flush. The tally counts those spans as lost.
+  await provider.shutdown().catch(console.warn);
   return { accepted: await Promise.all(answers) };
 }
 

@@ -1,0 +1,37 @@
+/**
+ * A restart can come before the pin that it needed. The updater then pins the positions from before that restart, and
+ * restarts the collector again, unless something else does so first.
+ */
+import { MAX_REPEATED, type Save } from "./log-positions.ts";
+
+/** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. */
+export type Rewind = { save: Save; sinceMs: number; tries: number };
+
+export type RewindFacts = {
+  nowMs: number;
+  /** The receiver's count. */
+  taken: number;
+  isPinned: boolean;
+  /** A collector that starts on a full disk can discard its queues. */
+  hasRoom: boolean;
+  /** The collector holds no other data that a restart would lose. */
+  mayRestart: boolean;
+};
+
+/** By then, the supervisor has confirmed a new configuration, or has restarted the collector to revert it. */
+const FIRST_TRY_MS = 30_000;
+const RETRY_MS = 60_000;
+/** The server can assign a loss to its rollout only for ten minutes. */
+const GIVE_UP_MS = 300_000;
+
+export type RewindStep = { is: "wait" | "restart" } | { is: "abandon"; reason: string };
+
+export function decideRewind({ save, sinceMs, tries }: Rewind, facts: RewindFacts): RewindStep {
+  const waitedMs = facts.nowMs - sinceMs;
+  if (!facts.isPinned) return { is: "abandon", reason: "the earlier positions cannot be pinned" };
+  if (!facts.mayRestart) return { is: "abandon", reason: "the collector may hold other data in memory" };
+  if (!facts.hasRoom) return { is: "abandon", reason: "the storage's disk is full" };
+  if (facts.taken - save.taken > MAX_REPEATED) return { is: "abandon", reason: "too many lines would be repeated" };
+  if (waitedMs >= GIVE_UP_MS) return { is: "abandon", reason: "the supervisor could not be restarted" };
+  return { is: waitedMs >= FIRST_TRY_MS + tries * RETRY_MS ? "restart" : "wait" };
+}

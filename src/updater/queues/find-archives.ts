@@ -1,0 +1,27 @@
+/** Finds the gzip files that a restart may have interrupted. */
+import { mayBeInterrupted, type FileReader, type Interruption } from "../../domain/updater/log-positions.ts";
+import { findFiles } from "../data-flow/find-files.ts";
+import { readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
+
+/** The gzip files of receivers that read in batches, and so keep only some files open. */
+export async function listBatchedArchives(readers: readonly FileReader[]): Promise<OpenLogs> {
+  const archives = new Map<string, OpenLog>();
+  for (const { files } of readers) {
+    const inodes = new Map<string, string>();
+    for await (const { path, stats } of findFiles(files)) inodes.set(path, String(stats.ino));
+    if (inodes.size <= files.batchFiles) continue;
+    for (const [path, inode] of inodes)
+      if (path.endsWith(".gz")) archives.set(`${inode} ${path}`, { path, inode, offset: 0 });
+  }
+  return archives;
+}
+
+export async function findInterrupted(open: OpenLogs, listed: OpenLogs, stop: Interruption): Promise<OpenLogs> {
+  const found = new Map<string, OpenLog>();
+  for (const [id, log] of new Map([...listed, ...open])) {
+    if (stop.positions.some((it) => it.archives.has(id))) continue;
+    const archive = await readArchive(log.path);
+    if (archive !== undefined && mayBeInterrupted({ ...archive, isOpen: open.has(id) }, stop)) found.set(id, log);
+  }
+  return found;
+}

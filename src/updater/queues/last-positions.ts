@@ -1,0 +1,70 @@
+/** Leaves the safe positions to the next updater, so that it can repeat what a reboot has skipped. */
+import { join } from "node:path";
+import { z } from "zod";
+import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
+import type { Receiver, Skip } from "./skipped-lines.ts";
+
+/** `isRewinding`: the lines since its kept save have yet to be repeated. */
+export type LastReceiver = Receiver & { isRewinding: boolean };
+/** `readMs`: the wall-clock time of the last reading. */
+export type LastPositions = { readMs: number; receivers: LastReceiver[] };
+
+const STATE_FILE = "positions.json";
+/** The collector may have kept running without an updater, and all lines since would be repeated. */
+const USABLE_MS = 900_000;
+
+const Stored = z.object({
+  readMs: z.number(),
+  receivers: z.array(
+    z.object({
+      reader: z.object({ id: z.string(), selection: z.string() }),
+      file: z.object({ link: z.string(), path: z.string(), inode: z.number() }),
+      kept: z.object({ bytes: z.base64(), savedMs: z.number(), taken: z.number() }),
+      taken: z.number(),
+      archives: z.array(z.tuple([z.string(), z.object({ sinceMs: z.number(), seenMs: z.number() })])),
+      needsPin: z.boolean(),
+      isRewinding: z.boolean(),
+    }),
+  ),
+});
+
+export async function leavePositions(folder: StateFolder, { readMs, receivers }: LastPositions): Promise<void> {
+  const safe = receivers.flatMap(({ reader, file, isRewinding, positions: { kept, taken, archives, needsPin } }) => {
+    const save = { bytes: Buffer.from(kept.bytes).toString("base64"), savedMs: kept.savedMs, taken: kept.taken };
+    const { id, selection } = reader;
+    return kept.isSafe
+      ? { reader: { id, selection }, file, kept: save, taken, archives: [...archives], needsPin, isRewinding }
+      : [];
+  });
+  if (safe.length === 0) return;
+  await writeState(folder, STATE_FILE, { readMs, receivers: safe } satisfies z.input<typeof Stored>);
+}
+
+/** Removes the file, because this updater will know newer positions. */
+export async function takePositions(folder: StateFolder): Promise<LastPositions | undefined> {
+  const read = await readState(folder, STATE_FILE, Stored);
+  if (read.state !== "ok") return undefined;
+  await folder.files.remove(join(folder.folder, STATE_FILE));
+  const { readMs, receivers } = read.value;
+  return {
+    readMs,
+    receivers: receivers.map(({ kept: stored, taken, archives, needsPin, ...it }) => {
+      const kept = { ...stored, bytes: Buffer.from(stored.bytes, "base64"), isSafe: true } as const;
+      return { ...it, positions: { latest: kept, kept, taken, archives: new Map(archives), needsPin } };
+    }),
+  };
+}
+
+/** `earlier`: the receivers of a collector that has ended since. `skips`: those that the same collector must repeat. */
+export function resumeFrom(
+  left: LastPositions | undefined,
+  nowMs: number,
+  uptimeMs: number,
+): { earlier?: Receiver[]; skips?: Skip[] } {
+  if (left === undefined || Math.abs(nowMs - left.readMs) > USABLE_MS) return {};
+  if (nowMs - uptimeMs >= left.readMs) return { earlier: left.receivers };
+  const rewinding = left.receivers.filter((it) => it.isRewinding);
+  return {
+    skips: rewinding.map(({ reader, positions }) => ({ id: reader.id, save: positions.kept })),
+  };
+}

@@ -1,0 +1,56 @@
+import {
+  appendFileSync,
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { descriptorsOf } from "../host/ports.ts";
+import { areInPlace, joinLogs, openLogsOf } from "./open-logs.ts";
+import { findOpen, readSave } from "./position-file.ts";
+
+/** Linux 5.14 and later do. */
+const showsInodes = () => /^ino:/m.test(readFileSync("/proc/self/fdinfo/1", "latin1"));
+
+/** This process reads a file to its end, and writes another one. */
+function openFiles() {
+  const folder = mkdtempSync(join(tmpdir(), "open-logs-"));
+  const path = join(folder, "app.log");
+  writeFileSync(path, "first\n");
+  const fds = [openSync(path, "r"), openSync(join(folder, "own.log"), "w")] as const;
+  readSync(fds[0], Buffer.alloc(100));
+  onTestFinished(() => {
+    fds.forEach(closeSync);
+    rmSync(folder, { recursive: true });
+  });
+  return { path, descriptors: () => descriptorsOf(process.pid).filter((it) => it.path.startsWith(folder)) };
+}
+
+describe.skipIf(process.platform !== "linux")("a collector's open files", () => {
+  test.each([
+    ["has grown", (path: string) => appendFileSync(path, "second\n"), true],
+    ["was truncated", (path: string) => truncateSync(path), false],
+    ["was deleted", (path: string) => rmSync(path), false],
+    ["was replaced", (path: string) => (renameSync(path, `${path}.1`), writeFileSync(path, "a longer line\n")), false],
+  ])("whether a log is in place that %s", async (_, change, expected) => {
+    const { path, descriptors } = openFiles();
+    const logs = openLogsOf(descriptors());
+    expect([...logs.values()]).toMatchObject([{ path, offset: 6 }]);
+    change(path);
+    expect(await areInPlace(joinLogs([...logs, ...openLogsOf(descriptors())]))).toBe(expected && showsInodes());
+  });
+
+  test("a file is read only for its owner", () => {
+    const file = findOpen(openFiles().descriptors(), "app.log");
+    const uid = process.getuid?.() ?? 0;
+    expect([uid, uid + 1].map((it) => file && readSave(file, it)?.bytes.length)).toEqual([6, undefined]);
+  });
+});

@@ -1,0 +1,57 @@
+/** The log files that a collector has open. Only `/proc` is read synchronously, because a network file system can hang. */
+import { constants, readFileSync, readlinkSync } from "node:fs";
+import { open, stat } from "node:fs/promises";
+import { constants as zlib, gunzipSync } from "node:zlib";
+import type { Archive } from "../../domain/updater/log-positions.ts";
+import { isReadOnlyFile, visible, type Descriptor } from "../host/ports.ts";
+
+/** `inode` is unknown before Linux 5.14. `offset`: how far the collector has read. */
+export type OpenLog = { path: string; inode: string | undefined; offset: number };
+/** By their IDs. */
+export type OpenLogs = ReadonlyMap<string, OpenLog>;
+
+/** A file gets another ID when it is renamed or deleted. */
+export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
+  const logs = descriptors.filter(isReadOnlyFile).flatMap(({ link, path }): [string, OpenLog][] => {
+    const info = visible(() => readFileSync(link.replace("/fd/", "/fdinfo/"), "latin1"), "");
+    const field = (name: string): string | undefined => new RegExp(`^${name}:\\s*(\\d+)`, "m").exec(info)?.[1];
+    const [offset, inode] = [field("pos"), field("ino")];
+    // The collector reuses its descriptors several times a second.
+    if (offset === undefined || visible(() => readlinkSync(link), "") !== path) return [];
+    return [[`${inode} ${path}`, { path, inode, offset: Number(offset) }]];
+  });
+  return joinLogs(logs);
+}
+
+/** Each file keeps its largest offset. */
+export const joinLogs = (logs: readonly (readonly [string, OpenLog])[]): OpenLogs =>
+  new Map(logs.toSorted(([, a], [, b]) => a.offset - b.offset));
+
+/** False if a file has been renamed, deleted or truncated. The next collector may then not find its lines. */
+export async function areInPlace(logs: OpenLogs): Promise<boolean> {
+  for (const { path, inode, offset } of logs.values()) {
+    const found = await stat(path, { bigint: true }).catch(() => undefined);
+    if (found?.isDirectory()) continue;
+    if (found === undefined || String(found.ino) !== inode || found.size < offset) return false;
+  }
+  return true;
+}
+
+/** Enough for a gzip file's header, its first table and its first lines. */
+const HEAD_BYTES = 2_048;
+
+/** Undefined if the gzip file is gone or unreadable. */
+export async function readArchive(path: string): Promise<Archive | undefined> {
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY).catch(() => undefined);
+  if (file === undefined) return undefined;
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), { position: 0 });
+    const head = gunzipSync(buffer.subarray(0, bytesRead), { finishFlush: zlib.Z_SYNC_FLUSH });
+    const { birthtimeMs, ctimeMs } = await file.stat();
+    return { createdMs: birthtimeMs, changedMs: ctimeMs, head };
+  } catch {
+    return undefined;
+  } finally {
+    await file.close();
+  }
+}

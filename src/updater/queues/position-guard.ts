@@ -1,0 +1,289 @@
+/** Pins the file receivers' positions when `src/domain/updater/log-positions.ts` says so. It needs no server. Linux only. */
+import { once } from "node:events";
+import { followLineQueues, progressOfReader, type LineQueue } from "../../domain/data-flow/line-queues.ts";
+import { isSameRun, type TimedReading } from "../../domain/data-flow/meter.ts";
+import { isLong } from "../../domain/data-flow/queue.ts";
+import { FLOW_TIMING, type ExporterFlow, type FlowSummary } from "../../domain/data-flow/summary.ts";
+import { runningId } from "../../domain/updater/collector-runs.ts";
+import {
+  followPositions,
+  hasUnfinishedArchive,
+  isAsGood,
+  noteSave,
+  type FileReader,
+  type Save,
+} from "../../domain/updater/log-positions.ts";
+import type { StateFolder } from "../disk/state-file.ts";
+import type { CollectorWatch } from "../host/collector-watch.ts";
+import { everySecond } from "../host/every-second.ts";
+import { descriptorsOf } from "../host/ports.ts";
+import { briefly, createSearch, type Search } from "./briefly.ts";
+import { leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
+import { areInPlace, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
+import {
+  closedMsOf,
+  findOpen,
+  hasRoom,
+  pin,
+  pinStateOf,
+  readSave,
+  reserve,
+  reservedBytes,
+  statOf,
+  unpin,
+  type OpenFile,
+} from "./position-file.ts";
+import { Rewinds, type Pin, type Restart, type RewindDeps } from "./rewinds.ts";
+import { SkippedLines, type Receiver } from "./skipped-lines.ts";
+import type { ShellDeps } from "./storage-shell.ts";
+
+export type PositionDeps = ShellDeps &
+  RewindDeps & {
+    folder: StateFolder;
+    watch: CollectorWatch;
+    readCounters: () => Promise<TimedReading | undefined>;
+  };
+type Known = Receiver & { pin?: Pin | undefined };
+type Followed = Known & { reader: FileReader; isStalled: boolean };
+
+const REST_MS = 30_000;
+const BUSY_MS = 2_000;
+const RESERVE_RETRY_MS = 600_000;
+/** A pin that cannot be renewed would make a restart repeat ever more lines. */
+const ABANDON_MS = 600_000;
+/** A starting collector opens its storage and its metrics port in this many checks. */
+const QUICK_TRIES = 30;
+
+export class PositionGuard {
+  private readonly deps: PositionDeps;
+  private readers: readonly FileReader[] = [];
+  private followed: Followed[] = [];
+  /** The storage files of the last check, also if it could read nothing else. */
+  private open: OpenFile[] = [];
+  private readonly search: Search;
+  private readonly skipped: SkippedLines;
+  private readonly rewinds: Rewinds;
+  private readMs: number;
+  private last: { run: string; reading: TimedReading; refusals: LineQueue[] } | undefined;
+  /** What the previous updater has left, until the first reading. */
+  private left: LastPositions | undefined;
+  private checking: Promise<void> | undefined;
+  private owner: { run: string; uid: number } | undefined;
+  private dueMs = 0;
+  private reserveDueMs = 0;
+  private misses = 0;
+  private warning = "";
+
+  constructor(deps: PositionDeps) {
+    this.deps = deps;
+    this.readMs = deps.clock.monotonicMs();
+    this.search = createSearch(deps.clock);
+    this.skipped = new SkippedLines(createSearch(deps.clock));
+    this.rewinds = new Rewinds(deps, createSearch(deps.clock));
+  }
+
+  /** Call before the first check. Never throws. */
+  async load(): Promise<void> {
+    this.left = await takePositions(this.deps.folder).catch(this.warn);
+  }
+
+  /** Call when the effective configuration is written, which usually happens between two collectors. */
+  noteReaders(readers: readonly FileReader[]): void {
+    for (const it of this.followed) it.closedMs ??= closedMsOf(it.file);
+    [this.readers, this.dueMs, this.misses] = [readers, 0, 0];
+  }
+
+  /** Resolves when `signal` is aborted. A pin stays, because the collector may stop next. */
+  async run(signal: AbortSignal, restart: Restart): Promise<void> {
+    this.rewinds.start(restart);
+    const end = everySecond(() => {
+      if (this.readers.length > 0 && this.isDue()) void this.check();
+    });
+    if (!signal.aborted) await once(signal, "abort");
+    end();
+    await this.checking;
+    const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
+    const readMs = this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs);
+    await leavePositions(this.deps.folder, { readMs, receivers }).catch(this.warn);
+    await this.rewinds.stop();
+  }
+
+  /** Adds `keepsLines` and `skippedLines`. The server may answer a report with a restart, so it checks first. */
+  async mark(summary: FlowSummary): Promise<FlowSummary> {
+    if (this.readers.length === 0) return summary;
+    await this.checkAnew();
+    const logs = new Map(this.followed.flatMap((it) => [...(it.pin?.logs ?? [])]));
+    const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.search(() => areInPlace(logs)));
+    // The collector may have been replaced since the summary.
+    const skipped = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0) ? this.rewinds.take() : [];
+    const exporters = summary.exporters.map((it): ExporterFlow => {
+      const readers = this.last?.refusals.find(({ id }) => id === it.id && it.signal === "logs")?.readers;
+      const keeps = areKept && it.delaysLines && readers?.every((id) => this.keepsLinesOf(id));
+      const hasSkipped = readers?.some((id) => skipped.includes(id));
+      return { ...it, ...(keeps && { keepsLines: true }), ...(hasSkipped && { skippedLines: true }) };
+    });
+    return { ...summary, exporters };
+  }
+
+  /** Brings the pins up to date before a stop that the updater causes. Never throws. */
+  async prepareStop(): Promise<void> {
+    if (this.readers.length === 0) return;
+    await briefly(this.deps.clock, async (sleep) => {
+      await this.checkAnew();
+      // A poll that has opened a gzip file either ends in this time, or stalls.
+      const unclear = this.followed.filter(({ positions }) => !positions.needsPin && hasUnfinishedArchive(positions));
+      if (unclear.length === 0) return;
+      await sleep(Math.max(...unclear.map(({ reader }) => reader.stallMs)));
+      await this.checkAnew();
+    });
+  }
+
+  private async checkAnew(): Promise<void> {
+    await this.checking;
+    await this.check();
+  }
+
+  private keepsLinesOf(id: string): boolean {
+    const it = this.followed.find(({ reader }) => reader.id === id);
+    if (it === undefined || this.misses > 0 || !hasRoom(it.file)) return false;
+    return (it.positions.needsPin ? it.pin?.save : it.positions.kept)?.isSafe === true;
+  }
+
+  /** A receiver saves after each poll, so one `stat` shows a long read, a refusal that blocks it, and its end. */
+  private isDue(): boolean {
+    const hasChanged = (it: Followed): boolean => {
+      const found = statOf(it.file.link);
+      if (found?.ino !== it.file.inode) return true;
+      it.savesMs = noteSave(it.savesMs ?? [], found.mtimeMs);
+      const isOld = this.nowMs() - found.mtimeMs >= it.reader.stallMs;
+      return isOld !== it.isStalled;
+    };
+    return this.deps.clock.monotonicMs() >= this.dueMs || (this.misses === 0 && this.followed.some(hasChanged));
+  }
+
+  private check(): Promise<void> {
+    return (this.checking ??= this.follow()
+      .catch(this.warn)
+      .then(async (waitMs) => {
+        if (waitMs === undefined) await this.abandonOldPins().catch(this.warn);
+        this.misses = waitMs === undefined ? this.misses + 1 : 0;
+        this.dueMs = this.deps.clock.monotonicMs() + (waitMs ?? (this.misses < QUICK_TRIES ? 0 : REST_MS));
+        this.checking = undefined;
+      }));
+  }
+
+  /** Returns the time until the next check, or undefined if the collector cannot be read. */
+  private async follow(): Promise<number | undefined> {
+    const run = runningId((await this.deps.watch()).runs);
+    if (run === undefined) return undefined;
+    if (this.owner?.run !== run) this.owner = { run, uid: (await this.deps.launch()).uid ?? process.getuid?.() ?? 0 };
+    const [files, { uid }] = [descriptorsOf(Number.parseInt(run)), this.owner];
+    const gzipped = openLogsOf(files.filter(({ path }) => path.endsWith(".gz")));
+    const found = this.readers.map((reader) => ({ reader, file: findOpen(files, reader.file) }));
+    this.open = found.flatMap(({ file }) => file ?? []);
+    const saves = found.flatMap(({ reader, file }) => {
+      const save = file && (this.unchangedSave(file) ?? readSave(file, uid) ?? readSave(file, uid));
+      return save === undefined || file === undefined ? [] : { reader, file, save, atMs: this.nowMs() };
+    });
+    const reading = saves.length === this.readers.length ? await this.deps.readCounters() : undefined;
+    if (reading === undefined && this.misses === QUICK_TRIES)
+      this.warn(
+        saves.length === this.readers.length
+          ? "the collector's metrics are unreadable"
+          : "a receiver's storage file is not open, is larger than 16 MiB, or belongs to another account",
+      );
+    // The counters of the next collector say nothing about these saves.
+    if (reading === undefined || saves.some(({ file }) => statOf(file.link)?.ino !== file.inode)) return undefined;
+
+    const { last } = this;
+    // Start times cannot tell quick restarts apart, and a reload keeps the process.
+    const isNewRun = last?.run !== run || !isSameRun(last.reading, reading);
+    const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
+    const { earlier, skips = [] } = resumeFrom(this.left, this.nowMs(), reading.uptimeMs);
+    const known: readonly Known[] = earlier ?? (isStale ? [] : this.followed);
+    this.left = undefined;
+    // A queue that is nearly full has still taken every line.
+    const counted = (reading.lineQueues ?? []).map((it) => ({ ...it, isFull: false }));
+    const refusals = followLineQueues(counted, isNewRun ? [] : last.refusals, reading.uptimeMs);
+    [this.last, this.readMs] = [{ run, reading, refusals }, reading.toMs];
+    const [archives, progressOf] = [[...gzipped.keys()], (id: string) => progressOfReader(id, reading, refusals)];
+    this.followed = saves.map(({ reader, file, save, atMs }) => {
+      const before = known.find((it) => it.file.path === file.path);
+      const isStalled = atMs - save.savedMs >= reader.stallMs;
+      const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled };
+      const savesMs = (!isNewRun && before?.savesMs) || [];
+      return { reader, file, isStalled, savesMs, positions: followPositions(before?.positions, now), pin: before?.pin };
+    });
+    if (isNewRun) {
+      this.skipped.noteStart(this.followed, known, reading.uptimeMs);
+      this.rewinds.noteStart();
+    }
+    skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
+    for (const skip of skips) this.rewinds.add(skip);
+    for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
+    const logs: OpenLogs = this.followed.some((it) => it.positions.needsPin) ? openLogsOf(files) : new Map();
+    for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
+    await this.rewinds.advance(this.followed);
+
+    const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
+    const isBusy = this.followed.some(
+      ({ isStalled, positions }) =>
+        isStalled || positions.needsPin || !positions.kept.isSafe || hasUnfinishedArchive(positions),
+    );
+    return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
+  }
+
+  private unchangedSave({ link, inode }: OpenFile): Pick<Save, "bytes" | "savedMs"> | undefined {
+    const latest = this.followed.find(({ file }) => file.inode === inode)?.positions.latest;
+    return latest?.savedMs === statOf(link)?.mtimeMs ? latest : undefined;
+  }
+
+  private async abandonOldPins(): Promise<void> {
+    if (this.deps.clock.monotonicMs() - this.readMs < ABANDON_MS) return;
+    this.followed = [];
+    for (const file of this.open.filter((it) => pinStateOf(it) === "pinned")) {
+      await unpin(file, this.deps);
+      this.deps.log.warn({ file: file.path }, "removed a pin that cannot be renewed; a restart can now skip lines");
+    }
+  }
+
+  private async apply(it: Followed, open: OpenLogs): Promise<Pin | undefined> {
+    const [{ file, positions }, { log }] = [it, this.deps];
+    const [state, save, names] = [pinStateOf(file), positions.kept, { receiver: it.reader.id }];
+    if (!positions.needsPin) {
+      if (state === "pinned" || state === "leftover") await unpin(file, this.deps);
+      if (state === "pinned") log.info(names, "unpinned the positions in log files");
+      if (state !== "elsewhere") await this.reserveRoom(it);
+      return undefined;
+    }
+    if (state === "elsewhere") throw new Error(`${file.path} is not the file that the collector has open`);
+    // A pin from before the updater's start is older, and so safer, than a save that has not been confirmed.
+    if (state === "pinned" && it.pin === undefined && !save.isSafe) return undefined;
+    const same = it.pin !== undefined && isAsGood(it.pin.save, save) ? it.pin : undefined;
+    const logs = joinLogs([...(same?.logs ?? []), ...open]);
+    const isKept = state === "pinned" && same !== undefined;
+    if (!isKept) await pin(file, save.bytes, this.deps);
+    if (state !== "pinned") log.info(names, "pinned positions in log files; the next restart would repeat lines");
+    this.warning = "";
+    return { save: isKept ? same.save : save, logs };
+  }
+
+  private async reserveRoom({ file, positions: { latest } }: Followed): Promise<void> {
+    const nowMs = this.deps.clock.monotonicMs();
+    if (reservedBytes(file) >= latest.bytes.length || nowMs < this.reserveDueMs) return;
+    await reserve(file, latest.bytes, this.deps).catch((error: unknown) => {
+      this.reserveDueMs = nowMs + RESERVE_RETRY_MS;
+      this.warn(error);
+    });
+  }
+
+  private nowMs(): number {
+    return Number(this.deps.clock.nowNanos() / 1_000_000n);
+  }
+
+  private readonly warn = (cause: unknown): undefined => {
+    const error = String(cause);
+    if (error !== this.warning) this.deps.log.warn({ error }, "cannot protect the positions in log files");
+    this.warning = error;
+  };
+}

@@ -1,0 +1,99 @@
+/** Notices afterwards that a restart came before the pin that it needed. Linux only. */
+import type { ReaderProgress } from "../../domain/data-flow/line-queues.ts";
+import {
+  finishedMsOf,
+  inherited,
+  mayHaveSkipped,
+  type FileReader,
+  type Interruption,
+  type Positions,
+  type Save,
+} from "../../domain/updater/log-positions.ts";
+import type { Search } from "./briefly.ts";
+import { findInterrupted, listBatchedArchives } from "./find-archives.ts";
+import type { OpenLogs } from "./open-logs.ts";
+import { pinStateOf, reservedBytes, type OpenFile } from "./position-file.ts";
+
+export type Receiver = {
+  reader: Pick<FileReader, "id" | "selection">;
+  file: OpenFile;
+  positions: Positions;
+  isStalled?: boolean;
+  /** The times of its last saves. */
+  savesMs?: readonly number[];
+  /** Its collector has saved nothing later. */
+  closedMs?: number | undefined;
+};
+/** `save`: safe positions from before the restart. `archives`: the only files with skipped lines, if that is known. */
+export type Skip = { id: string; save: Save | undefined; archives?: OpenLogs | undefined };
+type Suspect = { id: string; before: Positions | undefined };
+
+/** After a reboot, the updater starts about when the collector does. */
+const JUST_STARTED_MS = 60_000;
+/** By then, a new collector has met what interrupted the one before it. */
+const EVIDENCE_MS = 5_000;
+
+/** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
+function isUnpinnedRestart(file: OpenFile, before: OpenFile | undefined, uptimeMs: number): boolean {
+  const isRestart = before !== undefined || (uptimeMs < JUST_STARTED_MS && reservedBytes(file) > 0);
+  return isRestart && (before?.inode === file.inode || pinStateOf(file) === "plain");
+}
+
+const selectionOf = (all: readonly Receiver[]): string => all.map(({ reader }) => reader.selection).join();
+
+export class SkippedLines {
+  private readonly search: Search;
+  private suspects: Suspect[] = [];
+  private stop: Interruption | undefined;
+  /** The receivers whose folders have yet to be searched. */
+  private unlisted: readonly FileReader[] = [];
+
+  constructor(search: Search) {
+    this.search = search;
+  }
+
+  /** Call before the new collector's positions are pinned. */
+  noteStart(now: readonly (Receiver & { reader: FileReader })[], earlier: readonly Receiver[], uptimeMs: number): void {
+    // A collector that ran too briefly to clear a restart has already saved what that skipped.
+    const undecided = this.suspects;
+    this.suspects = now.flatMap(({ reader: { id }, file }) => {
+      const before = earlier.find((it) => it.file.path === file.path);
+      const older = before && undecided.find((it) => it.id === id);
+      return older ?? (isUnpinnedRestart(file, before?.file, uptimeMs) ? { id, before: before?.positions } : []);
+    });
+    this.unlisted = now.map((it) => it.reader);
+    const stop = this.stop ?? {
+      positions: earlier.map((it) => it.positions),
+      finishedMs: Math.min(...earlier.map((it) => finishedMsOf(it.savesMs))),
+      wasStalled: earlier.some((it) => it.isStalled),
+      readsSameFiles: true,
+    };
+    this.stop = {
+      ...stop,
+      closedMs: Math.max(...earlier.map((it) => it.closedMs ?? Infinity)),
+      readsSameFiles: stop.readsSameFiles && selectionOf(now) === selectionOf(earlier),
+    };
+  }
+
+  async find(progressOf: (id: string) => ReaderProgress, open: OpenLogs, uptimeMs: number): Promise<Skip[]> {
+    const archives = this.isUndecided() ? await this.search(() => this.findArchives(open)) : undefined;
+    const skips = this.suspects.flatMap(({ id, before }): Skip | [] => {
+      const skip = { id, save: inherited(before) };
+      if (mayHaveSkipped(before, progressOf(id))) return skip;
+      return archives?.size ? { ...skip, archives } : [];
+    });
+    this.suspects = this.suspects.filter(({ id }) => uptimeMs < EVIDENCE_MS && !skips.some((it) => it.id === id));
+    if (!this.isUndecided()) this.stop = undefined;
+    return skips;
+  }
+
+  isUndecided(): boolean {
+    return this.suspects.length > 0;
+  }
+
+  private async findArchives(open: OpenLogs): Promise<OpenLogs | undefined> {
+    const { stop, unlisted } = this;
+    this.unlisted = [];
+    return stop?.positions.length ? await findInterrupted(open, await listBatchedArchives(unlisted), stop) : undefined;
+  }
+}

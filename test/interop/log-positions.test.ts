@@ -1,0 +1,265 @@
+/** A real `file_log` is stopped while it holds lines, with and without the updater's pin. */
+import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { describe, it, type TestContext } from "vitest";
+import { statOf } from "../../src/updater/queues/position-file.ts";
+import { eventually } from "../support/eventually.ts";
+import { skipPeers } from "../support/processes/peers.ts";
+import { lines, PATIENT, POSITIONS, startHost, type Faults } from "../support/worlds/log-file-host.ts";
+
+const cannotRun = skipPeers() !== undefined || process.platform !== "linux";
+
+describe.skipIf(cannotRun).concurrent("a full queue", () => {
+  it("costs lines at a restart without the updater", async (test) => {
+    const host = await startHost(test);
+    host.backend.isUp = false;
+    host.write(0, 2_000);
+    await host.refuses();
+    await host.restart();
+    host.backend.isUp = true;
+    await test.expect.poll(() => host.backend.lines, PATIENT).toEqual(test.expect.arrayContaining(["<0>", "<1999>"]));
+    test.expect(new Set(host.backend.lines).size).toBeLessThan(2_000);
+  });
+
+  it.for(["app.log", "app.log.1.gz"])("costs no line of %s in several restarts", async (name, test) => {
+    const host = await startHost(test);
+    const { reportsSkipped } = host.startGuard();
+    host.backend.isUp = false;
+    writeFileSync(join(host.folder, name), name.endsWith(".gz") ? gzipSync(lines(0, 2_000)) : lines(0, 2_000));
+    for (const signal of ["SIGINT", "SIGKILL", "SIGINT"] as const) {
+      await host.refuses();
+      await host.is("pinned");
+      await host.restart(signal);
+      test.expect(await reportsSkipped()).toBe(false);
+    }
+    host.backend.isUp = true;
+    await host.delivers(2_000);
+    await host.is("plain");
+    const storage = join(host.folder, "storage");
+    await test.expect
+      .poll(() => readdirSync(storage).toSorted(), PATIENT)
+      .toEqual(["exporter_otlp_http__logs", POSITIONS, `${POSITIONS}.myriarch-spare`]);
+    test.expect(statSync(join(storage, POSITIONS)).mode & 0o777).toBe(0o600);
+  });
+
+  it("costs no line of a file that is rotated twice before a restart", async (test) => {
+    const host = await startHost(test);
+    const log = join(host.folder, "app.log");
+    const rotate = () => (writeFileSync(`${log}.1.gz`, gzipSync(readFileSync(log))), rmSync(log));
+    host.startGuard();
+    host.backend.isUp = false;
+    host.write(0, 2_000);
+    await host.refuses();
+    await host.is("pinned");
+    rotate();
+    host.write(2_000, 3_000);
+    renameSync(`${log}.1.gz`, `${log}.2.gz`);
+    rotate();
+    await host.restart();
+    host.backend.isUp = true;
+    await host.delivers(3_000);
+  });
+
+  it("is pinned before a stop, in room that was reserved for a full disk", async (test) => {
+    const host = await startHost(test);
+    const { check, end } = host.startGuard();
+    const path = join(host.folder, "storage", POSITIONS);
+    const spare = await eventually("room is reserved", () => statOf(`${path}.myriarch-spare`));
+    await end();
+    test.expect(512 * statSync(path).blocks).toBeGreaterThanOrEqual(statSync(`${path}.myriarch-spare`).size);
+    host.backend.isUp = false;
+    writeFileSync(join(host.folder, "app.log.1.gz"), gzipSync(lines(0, 2_000)));
+    await host.refuses();
+    await check();
+    await host.is("pinned");
+    test.expect(statSync(path).ino).toBe(spare.ino);
+    await host.restart();
+    host.backend.isUp = true;
+    await host.delivers(2_000);
+  });
+
+  it("is unpinned by a new updater that cannot read the collector for ten minutes", async (test) => {
+    const host = await startHost(test);
+    const { end } = host.startGuard();
+    host.backend.isUp = false;
+    host.write(0, 2_000);
+    await host.is("pinned");
+    await end();
+    const { check, warnings, faults } = host.startGuard({ hasNoMetrics: true });
+    await check();
+    await host.is("pinned");
+    faults.aheadMs = 600_000;
+    await host.is("plain");
+    await test.expect.poll(() => warnings, PATIENT).toContainEqual({ file: join(host.folder, "storage", POSITIONS) });
+  });
+
+  it("repeats no line once it has drained, although the updater was restarted", async (test) => {
+    const host = await startHost(test);
+    const { end: endGuard } = host.startGuard();
+    host.backend.isUp = false;
+    host.write(0, 2_000);
+    await host.is("pinned");
+    await endGuard();
+    host.startGuard();
+    host.backend.isUp = true;
+    await host.delivers(2_000);
+    await host.is("plain");
+    await host.restart();
+    host.write(2_000, 2_001);
+    await host.delivers(2_001);
+    test.expect(host.backend.lines).toHaveLength(2_001);
+  });
+});
+
+describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
+  const RECEIVER = "file_log/shop/api";
+
+  /** Restarts the collector in the middle of `name`, unseen by a guard that has seen it deliver 100 lines. */
+  async function skipLines(test: TestContext, name: string, faults: Partial<Faults> = {}) {
+    const host = await startHost(test);
+    const first = host.startGuard(faults);
+    host.write(0, 100);
+    await host.delivers(100);
+    await first.seesSafeSave();
+    const resume = await first.suspend();
+    host.backend.isUp = false;
+    if (name === "app.log") host.write(100, 2_000);
+    else host.compress(name, lines(100, 2_000));
+    await host.refuses();
+    await host.restart();
+    return { host, first, resume };
+  }
+
+  it.for(["app.log", "app.log.1.gz"])("is followed by one that repeats the lines of %s", async (name, test) => {
+    const { host, first, resume } = await skipLines(test, name);
+    resume();
+    await first.restartsCollector();
+    host.backend.isUp = true;
+    await host.delivers(2_000);
+    await host.is("plain");
+    test.expect(host.backend.lines.filter((it) => it === "<0>")).toHaveLength(1);
+    test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 1]);
+  });
+
+  it("needs no restart of the updater's if another comes first", async (test) => {
+    const { host, first, resume } = await skipLines(test, "app.log.1.gz");
+    host.backend.isUp = true;
+    first.faults.refusal = "an update is in progress";
+    resume();
+    await first.findsSkip();
+    await host.is("pinned");
+    await host.restart();
+    await host.delivers(2_000);
+    await host.is("plain");
+    test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
+  });
+
+  it.for(["before", "after"])("is repaired by a new updater if the old one stops %s finding it", async (when, test) => {
+    const { host, first, resume } = await skipLines(test, "app.log.1.gz", { refusal: "not yet" });
+    host.backend.isUp = true;
+    if (when === "after") {
+      resume();
+      await first.findsSkip();
+      await host.is("pinned");
+    }
+    await first.end();
+    const next = host.startGuard();
+    await next.restartsCollector();
+    await host.delivers(2_000);
+    test.expect(await next.reportsSkipped()).toBe(false);
+  });
+
+  it("is repaired if it interrupts the rotated copy of a file that was read", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    const resume = await guard.suspend();
+    host.backend.isUp = false;
+    host.compress("app.log.1.gz", lines(0, 2_000), "app.log");
+    await host.refuses();
+    await host.restart();
+    host.backend.isUp = true;
+    resume();
+    await guard.restartsCollector();
+    await host.delivers(2_000);
+  });
+
+  it("is repaired if the receiver reads in batches, and another file is renamed meanwhile", async (test) => {
+    const host = await startHost(test, { max_concurrent_files: 4 });
+    const guard = host.startGuard();
+    // A receiver keeps only its last batch open.
+    for (const n of [2, 3, 4, 5]) writeFileSync(join(host.folder, `app.log.${n}`), lines(n - 2, n - 1));
+    host.write(4, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    const resume = await guard.suspend();
+    host.backend.isUp = false;
+    host.compress("app.log.1.gz", lines(100, 2_000));
+    await host.refuses();
+    await host.restart();
+    host.backend.isUp = true;
+    await host.drains();
+    resume();
+    await guard.findsSkip();
+    await host.is("pinned");
+    renameSync(join(host.folder, "app.log"), join(host.folder, "app.log.6"));
+    await guard.restartsCollector();
+    await host.delivers(2_000);
+  });
+
+  it.for([
+    ["the collector holds data in memory", { holdsData: true }],
+    ["the supervisor is never restarted", { refusal: "the collector rejects its configuration" }],
+  ] as const)("is reported once if %s", async ([, faults], test) => {
+    const { first, resume } = await skipLines(test, "app.log.1.gz", faults);
+    resume();
+    await first.findsSkip();
+    first.faults.aheadMs += 300_000;
+    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
+    test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
+  });
+
+  it("is reported by an updater that knows no earlier positions", async (test) => {
+    const { host, first } = await skipLines(test, "app.log");
+    await first.end();
+    rmSync(join(host.folder, "positions.json"));
+    const next = host.startGuard();
+    await test.expect.poll(next.reportsSkipped, PATIENT).toBe(true);
+    test.expect(next.warnings).toContainEqual({ receiver: RECEIVER });
+  });
+
+  it("is harmless if a file is rotated after the stop", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    await host.stop("SIGINT");
+    guard.noteConfig();
+    await eventually("a later file time", () => Date.now() > host.savedMs() + 50);
+    host.compress("app.log.1.gz", lines(0, 200), "app.log");
+    await host.start();
+    await host.delivers(200);
+    test.expect([await guard.reportsSkipped(), guard.warnings]).toEqual([false, []]);
+    test.expect(host.backend.lines).toHaveLength(200);
+  });
+
+  it("is harmless beside an archive that was read to its end", async (test) => {
+    const host = await startHost(test);
+    host.compress("app.log.1.gz", lines(0, 100));
+    await host.delivers(100);
+    await host.polls(2);
+    const guard = host.startGuard();
+    await guard.seesSafeSave();
+    await guard.seesSafeSave();
+    const resume = await guard.suspend();
+    await host.restart();
+    await host.polls(2);
+    resume();
+    test.expect([await guard.reportsSkipped(), guard.warnings]).toEqual([false, []]);
+    test.expect(host.backend.lines).toHaveLength(100);
+  });
+});
