@@ -16,7 +16,7 @@ import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
 import { lockReleases, lockFleets, tunePlanning } from "../../store/plan/plan-read.ts";
 import { addMarks } from "../../store/plan/plan-marks.ts";
 import { supersedeRollout } from "../../store/plan/plan-write.ts";
-import { lockFleet } from "../../store/rollout/rollouts.ts";
+import { lockFleet, type FleetRow } from "../../store/rollout/rollouts.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { readOpenAttempts, type OpenAttempt } from "../../store/plan/stray-targets.ts";
 import { putConfigs, readAgentsOf, readPlanAgents, writeUnassigned } from "../../store/fleet/desired-state.ts";
@@ -196,8 +196,12 @@ async function planChunk(
       works.map(({ fleet }) => fleet.name),
     );
     const at = now();
-    const same = await unchangedFleets(tx, context.commit, works.map(toPlanned));
-    // A choice, its allowed range or the rules for teams changed since this plan began. The next plan handles it.
+    const same = await unchangedFleets(
+      tx,
+      context.commit,
+      works.map((work) => toPlanned(work, rows.get(work.fleet.name))),
+    );
+    // The commit, a choice or the rules for teams changed since this plan began. The next plan handles it.
     const current = (await isReplaced(tx, context)) ? [] : works.filter(({ fleet }) => same.has(fleet.name));
     if (current.length < works.length) await addMarks(tx, [{ kind: "all", key: "" }]);
     const drops = await readOpenDrops(tx);
@@ -209,10 +213,11 @@ async function planChunk(
   report.superseded.push(...superseded);
 }
 
-const toPlanned = ({ fleet, choice }: FleetWork) => ({
+/** A commit brings its stops with it. A plan of an earlier commit would use them up on the wrong change. */
+const toPlanned = ({ fleet, choice }: FleetWork, row: FleetRow | undefined) => ({
   fleet: fleet.name,
   choice: choice?.id ?? null,
-  isFramed: fleet.spec.version?.choice !== undefined,
+  mustBeCurrent: fleet.spec.version?.choice !== undefined || (row?.receivedStops.length ?? 0) > 0,
 });
 
 /**

@@ -1,10 +1,12 @@
 /** Stopping a commit, with real Git, PostgreSQL and Temporal. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, assert, beforeAll, describe, expect, it } from "vitest";
 import type { Schemas } from "../../../src/client/client.ts";
+import { planAll } from "../../../src/activities/plan/plan-fleets.ts";
 import { deleteAgent } from "../../../src/store/agent/forget-agents.ts";
 import { readSiblingRollouts } from "../../../src/store/commit/siblings.ts";
 import { transaction } from "../../../src/store/database.ts";
-import { readFleet } from "../../../src/store/rollout/rollouts.ts";
+import { readSnapshot } from "../../../src/store/gitops/gitops.ts";
+import { readFleet, readRollout } from "../../../src/store/rollout/rollouts.ts";
 import { createToken } from "../../support/fleet-tokens.ts";
 import { commitSteps, createWorldWithReleases, LOUD, REASON } from "../../support/worlds/commit-steps.ts";
 import { GATED, only, type CommitWorld } from "../../support/worlds/commit-world.ts";
@@ -192,6 +194,22 @@ describe("a commit to a fleet without hosts", { timeout: 300_000 }, () => {
     expect(await w.hostsWith("detailed")).toEqual([]);
     await run("resume", w.fleet("a/2"), ...REASON);
     await expect.poll(() => w.hostsWith("detailed")).toEqual(["a3"]);
+  });
+
+  it("keeps its stop from a plan that began before the commit was applied", async () => {
+    await beginEmpty();
+    const { pool } = w.world;
+    const [outdated, commit] = [await readSnapshot(pool), await push(DETAILED)];
+    assert(outdated);
+    expect(await stop("abort", commit)).toEqual([0]);
+    await transaction(pool, async (tx) => {
+      // Blocks the worker's plans, so that the outdated one is the first to see the stop.
+      await tx.query("lock table plan_state");
+      await w.sync();
+      expect((await planAll({ pool, now: () => new Date() }, outdated, () => undefined)).created).toEqual([]);
+    });
+    expect((await w.reaches("a/2", "paused")).holds).toHaveProperty("earlier_stop");
+    expect(await readRollout(pool, w.fleet("a"), 2)).toMatchObject({ commit });
   });
 
   it("is stopped if it changes only the inventory entry of a host that could join", async () => {
