@@ -3,8 +3,10 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { ensureCondaPackage } from "../../src/embedded/conda.ts";
+import { CONDA } from "../containers/support/inputs.ts";
 import { parseCompose } from "../support/compose-file.ts";
-import { CLONE, hasLinuxTools } from "../support/page-steps.ts";
+import { CLONE } from "../support/page-steps.ts";
 
 const REQUIRED = {
   MYRIARCH_SECRETS: "/secrets",
@@ -12,12 +14,21 @@ const REQUIRED = {
   MYRIARCH_GIT_URL: "https://git.example.com/collectors.git",
 };
 
+const bin = await ensureCondaPackage("docker-compose", CONDA["docker-compose"], {
+  log: console.warn,
+  env: process.env,
+});
+
 function config(variables: Record<string, string>) {
-  const [command = "", ...first] = hasLinuxTools("docker-compose") ? ["docker-compose"] : ["docker", "compose"];
+  if (bin === undefined) throw new Error("test:compose needs docker-compose from conda-forge");
   const env = { PATH: process.env["PATH"], HOME: process.env["HOME"], ...variables };
-  const args = [...first, "--env-file", "/dev/null", "config", "--format", "json"];
-  const { error, status, stdout, stderr } = spawnSync(command, args, { cwd: CLONE, env, encoding: "utf8" });
-  if (error !== undefined) throw new Error("test:compose needs docker-compose or docker compose", { cause: error });
+  const args = ["--env-file", "/dev/null", "config", "--format", "json"];
+  const { error, status, stdout, stderr } = spawnSync(join(bin, "docker-compose"), args, {
+    cwd: CLONE,
+    env,
+    encoding: "utf8",
+  });
+  if (error !== undefined) throw error;
   return { status, stdout, stderr };
 }
 

@@ -17,7 +17,9 @@ beforeAll(async () => {
 afterAll(() => world?.stop());
 
 const RECORDS = 50;
-const { extensions, exporters } = parse(readFileSync("examples/starter/blueprints/base.yaml", "utf8")).spec.config;
+const NO_HOST_PORTS = "ports.otlp.hostPort=0,ports.otlp-http.hostPort=0";
+const { config, fragments } = parse(readFileSync("examples/starter/blueprints/base.yaml", "utf8")).spec;
+const { extensions, exporters } = config;
 /** The collector does not retry in time, so only another process can send its queue. */
 const EDITS = {
   "Blueprint.config.extensions": { file_storage: extensions.file_storage },
@@ -32,7 +34,7 @@ const EDITS = {
 
 test.for([
   ["a Deployment's pod sends its queue before it ends", "gateway", "replicaCount=1"],
-  ["a DaemonSet's next pod sends the queue", "agent", "ports.otlp.hostPort=0,ports.otlp-http.hostPort=0"],
+  ["a DaemonSet's next pod sends the queue", "agent", NO_HOST_PORTS],
 ] as const)("%s", async ([, as, flags], context) => {
   const release = new Release(world, context, `queued-${as}`);
   await release.commit(EDITS);
@@ -56,4 +58,32 @@ test.for([
   await release.remove(pod);
   if (as === "agent") await until("the records arrive", () => arrived() > 0);
   context.expect(arrived()).toBe(RECORDS);
+});
+
+test("a DaemonSet's next pod reads the lines that waited for a full queue", async (context) => {
+  const [file, count] = ["/var/lib/myriarch/app.log", 1_000];
+  const { file_log } = fragments.find(({ name }: { name: string }) => name === "log-files").config.receivers;
+  const release = new Release(world, context, "full-queue");
+  await release.commit({
+    ...EDITS,
+    "Blueprint.config.receivers.file_log": { ...file_log, include: [file] },
+    "Blueprint.config.service.pipelines.logs.receivers": ["otlp", "file_log"],
+    "Blueprint.config.exporters.otlp_http.sending_queue": { ...exporters.otlp_http.sending_queue, queue_size: 20_000 },
+    "Blueprint.config.exporters.otlp_http.retry_on_failure": exporters.otlp_http.retry_on_failure,
+  });
+  await release.install(`--set ${NO_HOST_PORTS},image.tag=${WITH_FILES}`, "agent");
+  const [pod] = await release.ready(1);
+  await release.settled(1, WITH_FILES);
+
+  await world.site.withoutBackend(async () => {
+    await release.exec(pod, `seq -f '<line %g>' ${count} >${file}`);
+    await until("the positions are pinned", async () =>
+      (await release.exec(pod, "ls $OTELCOL_STORAGE_DIR")).includes(".myriarch-live"),
+    );
+    await release.remove(pod);
+    await release.ready(1);
+  });
+  const arrived = (): number =>
+    new Set(world.site.exports.flatMap(({ body }) => body.toString().match(/<line \d+>/g) ?? [])).size;
+  await context.expect.poll(arrived, { timeout: 240_000, interval: 1_000 }).toBe(count);
 });

@@ -104,9 +104,9 @@ test("a rollback does not wait, and its preview warns", async () => {
   expect(await settle()).toEqual(["rolled_back", 0]);
 });
 
-test("a catch-up waits too", async () => {
+async function catchUpWithFullQueue(endpoint?: string) {
   await world.setConnected(host, false);
-  await change(PLAIN);
+  await change(PLAIN, endpoint);
   await world.wait(11);
   expect(await settle()).toEqual(["succeeded", 1]);
   await accept("pause", { on: world.catchUp });
@@ -114,6 +114,15 @@ test("a catch-up waits too", async () => {
   await setFull(true);
   await accept("resume", { on: world.catchUp });
   await settle();
+}
+
+test("a catch-up to a new destination does not wait", async () => {
+  await catchUpWithFullQueue("b.test:4317");
+  expect(count(NEW)).toBe(2);
+});
+
+test("any other catch-up waits", async () => {
+  await catchUpWithFullQueue();
   expect([world.catchUp?.holds.data_flow?.flow, count(NEW)]).toEqual(["queue_full", 1]);
   await setFull(false);
   await settle();

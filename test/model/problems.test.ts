@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import { restartsAfter } from "../../src/domain/agents/collector-restarts.ts";
-import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
+import type { ExporterFlow, FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { loadAgents, writeAgents, type AgentRecord } from "../../src/store/agent/agents.ts";
 import { readIncidentBrief } from "../../src/store/problems/briefs.ts";
@@ -471,6 +471,26 @@ test("a refusing memory limiter is named", async () => {
   await start();
   await run(() => LIMITED, 2);
   expect(await problems()).toMatchObject([{ kind: "data_refused", headline: mentioning("memory_limiter") }]);
+});
+
+const queued = (counts: Partial<ExporterFlow>, refused = 0): Partial<FlowSummary> => ({
+  receivers: [{ id: "otlp", signal, accepted: 3_000 - refused, refused }],
+  exporters: [{ id: "debug", signal, sent: 0, failed: 0, queueSize: 990, queueCapacity: 1_000, ...counts }],
+});
+
+test("the error of an outage ends when the backend is only slow", async () => {
+  await start();
+  const hasError = async () => (await problems()).map((it) => [it.kind, it.evidence.includes("connection refused")]);
+  await run(() => queued({ error: "connection refused" }), 2);
+  expect(await hasError()).toEqual([["export_failing", true]]);
+  await run(() => queued({ sent: 1_000 }), 2);
+  expect(await hasError()).toEqual([["export_failing", false]]);
+});
+
+test("a refusal names the queue that was full, although it has drained", async () => {
+  await start();
+  await run(() => queued({ sent: 2_000, queueSize: 0, delaysLines: true }, 1_000), 2);
+  expect(await problems()).toMatchObject([{ kind: "data_refused", headline: mentioning("debug") }]);
 });
 
 /** One host for each fleet, in order. The result gives a host's report while its exporter fails. */

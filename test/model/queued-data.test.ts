@@ -53,3 +53,14 @@ test("the wait ends after 30 minutes, and the rollout and the host report the lo
   expect((await showRolloutLoss(database.pool, must(world.newest))).queueLoss).toMatchObject({ hosts: changed.length });
   expect((await world.explain(must(changed[0]))).queueLoss).toMatchObject({ hosts: 1, isCertain: true });
 });
+
+test("the rollout reports skipped lines that the updater finds only after the new collector's first report", async () => {
+  for (const host of world.hosts) host.isQueueing = false;
+  for (let at = 0; at < 4; at += 1) await world.wait(3);
+  const loss = async () => (await showRolloutLoss(database.pool, must(world.newest))).queueLoss;
+  expect([count(NEW), await loss()]).toEqual([2, undefined]);
+  const counts = { sent: 1, failed: 0, queueSize: 0, queueCapacity: 1_000 };
+  must(world.hosts[0]).reports = () => ({ exporters: [{ id: "otlp", signal: "logs", ...counts, skippedLines: true }] });
+  await world.wait(2);
+  expect(await loss()).toMatchObject({ hosts: 1, isCertain: false, items: null });
+});

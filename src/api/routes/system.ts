@@ -25,6 +25,7 @@ import { readRestoreNotice } from "../../store/restore-check/notice.ts";
 
 type SystemDeps = {
   settings: Pick<ServerSettings, "mode" | "server"> & {
+    artifacts?: Pick<ServerSettings["artifacts"], "minCopies">;
     gitops?: Pick<ServerSettings["gitops"], "links">;
     temporal: Pick<ServerSettings["temporal"], "uiUrl" | "uiUpstream" | "namespace">;
   };
@@ -183,14 +184,14 @@ async function showTemporal(
   };
 }
 
-const showWorkers = async ({ pool }: SystemDeps): Promise<z.output<typeof system>["workers"]> =>
+const showWorkers = async ({ pool, settings }: SystemDeps): Promise<z.output<typeof system>["workers"]> =>
   Promise.all(
     (await livingWorkers(pool)).map(async ({ holder, draining }) => ({
       host: holder,
       draining: draining && {
         since: draining.since.toISOString(),
         until: draining.until.toISOString(),
-        archives: await unreplicated(pool, holder, CONTRACT_DEFAULTS.minCopies),
+        archives: await unreplicated(pool, holder, (settings.artifacts ?? CONTRACT_DEFAULTS).minCopies),
       },
     })),
   );

@@ -18,6 +18,8 @@ test.each<[Parts, string | undefined]>([
   [{ receivers: { syslog: { udp: { listen_address: ":514" } } } }, undefined],
   [{ receivers: { syslog: { tcp: { listen_address: ":514" } } } }, undefined],
   [{ receivers: { k8s_events: {} } }, undefined],
+  [{ receivers: { k8sobjects: {} } }, undefined],
+  [{ receivers: { receiver_creator: { receivers: { redis: {}, "filelog/a": { config: {} } } } } }, "storage"],
   [{ processors: { tail_sampling: {} } }, undefined],
   [{ exporters: { "otlp/a": {} } }, "sending_queue.storage"],
   [{ exporters: { googlecloud: {} } }, "sending_queue.storage"],

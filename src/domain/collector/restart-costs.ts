@@ -35,6 +35,9 @@ function costOf({ section, id }: Component, settings: unknown, config: unknown):
 
 function receiverCost(id: string, settings: unknown): Cost | string | undefined {
   const { isHostBound, sample, restartCost, dropsAtStop } = rowOf("receivers", id);
+  const templates = settingAt(settings, "receivers");
+  if (isMap(templates))
+    return Object.entries(templates).flatMap(([name, it]) => receiverCost(name, settingAt(it, "config")) ?? [])[0];
   const listeners = listenersOf("receivers", id, settings);
   if (listeners.some((it) => it.isUdp))
     return listText([restartCost ?? [], "loses the datagrams that arrive while it is closed"].flat());

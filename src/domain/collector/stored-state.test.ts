@@ -10,6 +10,7 @@ import { configEffects } from "../forecast/config-effects.ts";
 import { dataFlow } from "../gitops/kinds/data-flow.ts";
 import { mapAt } from "../pipeline-test/otlp.ts";
 import { findUpgradeEffects } from "../watch/upgrade-findings.ts";
+import { continuesReading, keepersOf } from "./stored-state.ts";
 
 const BASE = `
 receivers:
@@ -77,4 +78,18 @@ test("the watch report advises only the new names that keep the state", () => {
 test("an exporter that only drains is no output, and its services are not counted", () => {
   const config = { ...edited(), service: { pipelines: { logs: { receivers: ["nop"], exporters: ["otlphttp"] } } } };
   expect([topologyOf(config).outputs, withCounting(config, { attributes: [], endpoint: "" })]).toEqual([[], config]);
+});
+
+test.each([
+  ["[a, b]", "[a, b, c]", true],
+  ["otlphttp", "otlp_http", true],
+  ["[a, b]", "[a]", false],
+  ["[a, b]", "[a, b], poll_interval: 1s", true],
+  ["[a, b]", "[a, b], exclude: [b]", false],
+  ["[a, b]", "[a, b], exclude_older_than: 1h", false],
+  ["[a, b]", "[a, b], compression: gzip", false],
+  ["filelog", "filelog/b", false],
+  ["/hidden", "/hidden2", false],
+])("whether the same files are read from the same offsets after %s becomes %s", (from, to, expected) => {
+  expect(continuesReading(keepersOf(edited()), keepersOf(edited(from, to)))).toBe(expected);
 });

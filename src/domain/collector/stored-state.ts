@@ -17,6 +17,8 @@ type State = { what: Kind; key: string };
 export type Keeper = Place & {
   states: State[];
   sources: string[];
+  /** The settings by which a receiver leaves out some files of its sources. */
+  filters: string[];
   fromStart: boolean;
   isDraining: boolean;
   outlet?: Outlet;
@@ -55,6 +57,7 @@ export function keepersOf(written: unknown): Keeper[] {
           signal,
           id,
           sources,
+          filters: section === "receivers" ? filtersOf(at) : [],
           fromStart,
           isDraining,
           states: statesOf(wiring.config, { section, id }),
@@ -63,6 +66,12 @@ export function keepersOf(written: unknown): Keeper[] {
       }),
     ),
   );
+}
+
+function filtersOf(at: (path: string) => unknown): string[] {
+  const limits = ["exclude_older_than", "ordering_criteria"].filter((path) => at(path) !== undefined);
+  const settings = [...limits, "compression"].map((path) => canonicalJson([path, at(path) ?? ""]));
+  return [...textsAt(at("exclude")), ...settings];
 }
 
 function outletOf(config: unknown, { section, signal, id }: Place, own: readonly Pipeline[]): Outlet {
@@ -112,6 +121,17 @@ function storeOf(config: unknown, id: string): unknown[] {
     ...Object.entries(storesAt).map(([path, usual]) => plainPath(settingAt(settings, path) ?? usual)),
   ];
 }
+
+/** Whether the next collector reads all sources of each receiver with offsets, and from those offsets. */
+export const continuesReading = (before: readonly Keeper[], after: readonly Keeper[]): boolean =>
+  before.every(({ states, sources, filters }) =>
+    states.every(({ what, key }) => {
+      const continued = after
+        .filter((it) => it.states.some((one) => one.key === key) && it.filters.every((one) => filters.includes(one)))
+        .flatMap((it) => it.sources);
+      return what !== "offsets" || sources.every((source) => continued.includes(source));
+    }),
+  );
 
 /** The offsets of a receiver that nothing replaces are of no use, but a removed exporter's queue still has data. */
 export function abandonedState(before: readonly Keeper[], after: readonly Keeper[]): Abandoned[] {

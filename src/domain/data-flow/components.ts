@@ -38,19 +38,22 @@ export type FileReceiver = FilePatterns & {
 
 /** Each file receiver that is in a pipeline. `expand` resolves the variables in a setting. */
 export const fileReceiversOf = (config: unknown, expand: (text: string) => string = String): FileReceiver[] =>
-  usedComponents(config).flatMap(({ section, id, settings }) => {
-    if (section !== "receivers" || !readsLines(id)) return [];
-    const text = (path: string): string => expand(String(settingAt(settings, path)));
-    const readsOnlyTop = settingAt(settings, "ordering_criteria.sort_by") !== undefined;
-    return {
-      include: textsAt(settings, "include").map(expand),
-      exclude: textsAt(settings, "exclude").map(expand),
-      batchFiles: readsOnlyTop ? Infinity : Math.max(1, (Number(text("max_concurrent_files")) || 1_024) / 2),
-      maxAgeMs: parseDuration(text("exclude_older_than")) || Infinity,
-      keepsSpaces: ["leading", "trailing"].every((it) => text(`preserve_${it}_whitespaces`) === "true"),
-      joinsParts: listAt(settings, "operators").some((it) => settingAt(it, "type") === "container"),
-    };
-  });
+  usedComponents(config).flatMap(({ section, id, settings }) =>
+    section === "receivers" && readsLines(id) ? fileReceiverOf(settings, expand) : [],
+  );
+
+export function fileReceiverOf(settings: unknown, expand: (text: string) => string = String): FileReceiver {
+  const text = (path: string): string => expand(String(settingAt(settings, path)));
+  const readsOnlyTop = settingAt(settings, "ordering_criteria.sort_by") !== undefined;
+  return {
+    include: textsAt(settings, "include").map(expand),
+    exclude: textsAt(settings, "exclude").map(expand),
+    batchFiles: readsOnlyTop ? Infinity : Math.max(1, (Number(text("max_concurrent_files")) || 1_024) / 2),
+    maxAgeMs: parseDuration(text("exclude_older_than")) || Infinity,
+    keepsSpaces: ["leading", "trailing"].every((it) => text(`preserve_${it}_whitespaces`) === "true"),
+    joinsParts: listAt(settings, "operators").some((it) => settingAt(it, "type") === "container"),
+  };
+}
 
 /** How a file receiver's records relate to the lines of its files. */
 export type LineReading = {

@@ -131,6 +131,11 @@ describe("a report", () => {
     ["has no error from the future", [[STUCK, logged(60, "a")], [STUCK]], "- -"],
     ["shows the error of an exporter whose queue is half full", [[{ sent: 9, queueSize: 500 }, logged(1, "a")]], "a"],
     [
+      "forgets an error after a minute in which a full queue has been sending",
+      [[STUCK, logged(1, "a")], ...Array.from({ length: 12 }, (): Step => [{ sent: 9, queueSize: 990 }])],
+      `${"a ".repeat(12)}-`,
+    ],
+    [
       "prefers the root cause to a full-queue error",
       [
         [FAILED, logged(1, "full", { isSymptom: true })],

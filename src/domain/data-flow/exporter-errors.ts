@@ -1,7 +1,7 @@
 /** Decides which logged error a report shows for each exporter. Times are from the clock of the readings. */
 import { isStalled, isStuck } from "./queue.ts";
 import { errorKey, type LoggedError } from "./error-log.ts";
-import type { ExporterFlow, FlowSummary } from "./summary.ts";
+import { FLOW_TIMING, type ExporterFlow, type FlowSummary } from "./summary.ts";
 import { FLOW_LIMITS } from "./wire.ts";
 
 /** An exporter with a stuck queue counts as failing, even if it sends some data. */
@@ -51,7 +51,10 @@ export class ExporterErrors {
       sinceMs: toMs - Math.min(uptimeMs, FLOW_LIMITS.maxWindowMs),
       isFailing: false,
     };
-    if (isFailing(exporter)) return { ...before, isFailing: true };
+    // A backend that has become slow no longer gives the errors of its outage.
+    const isOnlySlow = exporter.sent > 0 && exporter.failed + (exporter.maybeRejected ?? 0) === 0;
+    const recentMs = isOnlySlow ? toMs - Math.max(windowMs, FLOW_TIMING.restEveryMs) : -Infinity;
+    if (isFailing(exporter)) return { sinceMs: Math.max(before.sinceMs, recentMs), isFailing: true };
     if (exporter.sent === 0) return before;
     // A new failure can begin within a window that still looks healthy.
     return { sinceMs: before.isFailing ? toMs : toMs - windowMs, isFailing: false };

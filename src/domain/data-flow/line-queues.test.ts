@@ -2,11 +2,19 @@ import { expect, test } from "vitest";
 import { queueSettingsOf } from "./queue-settings.ts";
 import { measure, type Baseline } from "./meter.ts";
 import { parseMetrics } from "./prometheus-text.ts";
+import { findInReport } from "./rules/reports.ts";
+import type { FlowSummary } from "./summary.ts";
+import { troublesIn } from "./troubles.ts";
 import { decodeReport, encodeReport } from "./wire.ts";
 
 const fromFiles = { logs: { receivers: ["file_log"], exporters: ["otlp"] } };
-const configOf = (pipelines: object = fromFiles, queue: object = { storage: "file_storage" }, fileLog = {}) => ({
-  receivers: { file_log: fileLog },
+const RETRIES = { retry_on_failure: { enabled: true } };
+const configOf = (
+  pipelines: object = fromFiles,
+  queue: object = { storage: "file_storage" },
+  fileLog: object = RETRIES,
+) => ({
+  receivers: { file_log: fileLog, journald: RETRIES },
   exporters: { otlp: { sending_queue: queue } },
   connectors: { forward: null },
   service: { pipelines },
@@ -44,6 +52,8 @@ const separate = {
 test.each([
   ["is full", configOf(), 950, [60]],
   ["is full behind a connector", configOf(forwarded), 950, [60]],
+  ["refuses a receiver without retries", configOf(fromFiles, undefined, {}), 950, []],
+  ["blocks a receiver without retries", configOf(fromFiles, { storage: "a", block_on_overflow: true }, {}), 950, [60]],
   ["has room", configOf(), 800, []],
   ["is in memory", configOf(fromFiles, {}), 950, []],
   ["gets no lines", configOf(separate), 950, []],
@@ -59,7 +69,7 @@ test("lines wait until the receiver's longest pause has passed since the last re
     [115, 0, 200],
   ];
   expect(delayedAt(configOf(), ...readings)).toEqual([60, 65, 110]);
-  const patient = configOf(undefined, undefined, { retry_on_failure: { max_interval: "5m" } });
+  const patient = configOf(undefined, undefined, { retry_on_failure: { enabled: true, max_interval: "5m" } });
   expect(delayedAt(patient, ...readings)).toEqual([60, 65, 110, 115]);
 });
 
@@ -75,8 +85,9 @@ const through = (processor: string, receiver = "otlp") => ({
 
 test.each([
   ["are retried", configOf(through("resource"), undefined, FOR_EVER), 500, 7],
-  ["are retried, but nothing is sent", configOf(through("resource"), undefined, FOR_EVER), 0, 107],
-  ["are not retried", configOf(through("resource")), 500, 107],
+  ["are retried during an outage", configOf(through("resource"), undefined, FOR_EVER), 0, 7, 990],
+  ["are retried, but never fit into the empty queue", configOf(through("resource"), undefined, FOR_EVER), 0, 107],
+  ["are retried only for a while", configOf(through("resource")), 500, 107],
   ["follow a batch processor", configOf(through("batch"), undefined, FOR_EVER), 500, 107],
   [
     "may be those of a receiver that drops them",
@@ -84,12 +95,42 @@ test.each([
     500,
     107,
   ],
-])("refusals that %s", (_, config, sent, failed) => {
+])("refusals that %s", (_, config, sent, failed, size = 0) => {
   const series = Object.entries({ sent, enqueue_failed: 100, send_failed: 7 }).map(
     ([name, value]) => `otelcol_exporter_${name}_log_records{exporter="otlp"} ${value}\n`,
   );
+  series.push(`otelcol_exporter_queue_size{data_type="logs",exporter="otlp"} ${size}\n`);
   const reading = parseMetrics(`otelcol_process_uptime 60\n${series.join("")}`, queueSettingsOf(config));
   if ("unavailable" in reading) throw new Error(reading.unavailable);
   const { summary } = measure(undefined, { ...reading, fromMs: 0, toMs: 0 }, { newRun: "a", minWindowMs: 0 });
   expect(summary?.exporters).toMatchObject([{ failed, delaysLines: true }]);
+});
+
+function refusalsOf(receivers: string[], exporters: string[], flags: object = { delaysLines: true }): FlowSummary {
+  const queue = { signal: "logs", sent: 1_000, failed: 0, queueSize: 0, queueCapacity: 1_000 } as const;
+  return {
+    run: "a",
+    uptimeMs: 60_000,
+    windowMs: 60_000,
+    memoryBytes: null,
+    restarts: 0,
+    receivers: receivers.map((id) => ({ id, signal: "logs", accepted: 1_000, refused: 1_000 })),
+    processors: [],
+    exporters: exporters.map((id, at) => ({ id, ...queue, ...(at === 0 && flags) })),
+  };
+}
+
+test.each([
+  [["otlp", "syslog"], ["a"], "a"],
+  [["otlp"], ["a", "b"], "a"],
+  [["otlp", "syslog"], ["a", "b"], null],
+])("the queue that explains refusals of %j with the exporters %j", (receivers, exporters, expected) => {
+  const report = refusalsOf(receivers, exporters);
+  const troubles = Object.values(troublesIn(report, findInReport(report), 0) ?? {});
+  expect(troubles.find(({ site }) => site.id === "otlp")?.fullQueue).toBe(expected);
+});
+
+test.each(["isBatching", "delaysLines", "keepsLines", "skippedLines"])("%s reaches the server", (flag) => {
+  const report = refusalsOf(["otlp"], ["a"], { [flag]: true });
+  expect(decodeReport(encodeReport(report))).toEqual(report);
 });

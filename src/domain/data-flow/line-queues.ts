@@ -2,11 +2,16 @@
  * Whether a log receiver may hold lines that a queue on disk has refused. It offers them again only after a pause, so
  * it can still hold them when the queue has long had room.
  */
-import type { ExporterFlow } from "./summary.ts";
+import { isEmpty } from "./queue.ts";
+import type { ExporterFlow, FlowSummary } from "./summary.ts";
 
 /** An exporter with a queue on disk that a log receiver feeds. */
 export type LineFeed = {
   id: string;
+  /** The receivers whose lines wait for room. */
+  readers: string[];
+  /** A full queue makes its callers wait, and counts no refusals. */
+  blocks: boolean;
   /** The receiver's longest pause before a retry. */
   retryMs: number;
   /** The collector drops nothing that the queue refuses. */
@@ -26,6 +31,26 @@ export const followLineQueues = (
     return { ...it, untilMs: it.isFull || it.refused > refused ? uptimeMs + it.retryMs : untilMs };
   });
 
+const mayHoldLines = ({ untilMs = -1 }: LineQueue, uptimeMs: number): boolean => uptimeMs <= untilMs;
+
+/** `taken`: its records since the collector's start. `refusing`: it may still hold lines that a queue has refused. */
+export type ReaderProgress = { taken: number; queue: "open" | "full" | "refusing" };
+
+/** `refusals`: the queues, followed by their refusals alone. */
+export function progressOfReader(
+  id: string,
+  {
+    receivers,
+    uptimeMs,
+    lineQueues = [],
+  }: Pick<FlowSummary, "receivers" | "uptimeMs"> & { lineQueues?: readonly LineQueue[] },
+  refusals: readonly LineQueue[],
+): ReaderProgress {
+  const taken = receivers.find((it) => it.id === id)?.accepted ?? 0;
+  if (refusals.some((it) => it.readers.includes(id) && mayHoldLines(it, uptimeMs))) return { taken, queue: "refusing" };
+  return { taken, queue: lineQueues.some((it) => it.readers.includes(id) && it.isFull) ? "full" : "open" };
+}
+
 /** The counts of a window, from the queues at its start and its end. Refusals that only slow the input are no failures. */
 export function withDelayedLines(
   exporters: readonly ExporterFlow[],
@@ -35,8 +60,9 @@ export function withDelayedLines(
   return exporters.map((it) => {
     const [earlier, queue] = [before, now].map((all) => all.find(({ id }) => id === it.id && it.signal === "logs"));
     if (queue === undefined) return it;
-    const retried = queue.isPushedBack && it.sent > 0 ? queue.refused - (earlier?.refused ?? 0) : 0;
+    // An empty queue that sends nothing refuses requests that will never fit.
+    const retried = queue.isPushedBack && (it.sent > 0 || !isEmpty(it)) ? queue.refused - (earlier?.refused ?? 0) : 0;
     const failed = Math.max(0, it.failed - retried);
-    return { ...it, failed, ...(uptimeMs <= (queue.untilMs ?? 0) && { delaysLines: true }) };
+    return { ...it, failed, ...(mayHoldLines(queue, uptimeMs) && { delaysLines: true }) };
   });
 }

@@ -1,5 +1,5 @@
 /** What a configuration says about its exporters' queues, and their metrics do not show. */
-import { durationAt, pipelinesOf, settingAt, type Pipeline } from "../collector/config.ts";
+import { durationAt, isConnector, pipelinesOf, settingAt, type Pipeline } from "../collector/config.ts";
 import { rowOf } from "../collector/id.ts";
 import { valueAt } from "../value-at.ts";
 import { batchingExporters, hasPersistentQueue } from "./components.ts";
@@ -21,11 +21,17 @@ function lineFeedsOf(config: unknown): LineFeed[] {
   const exporters = [...new Set(pipelines.flatMap((it) => it.exporters))];
   return exporters.flatMap((id) => {
     const feeding = pipelinesBefore(id, pipelines, config);
-    const readers = feeding.flatMap((it) => it.receivers).filter((it) => rowOf("receivers", it).dropsAtStop);
-    if (readers.length === 0 || !hasPersistentQueue(valueAt(config, ["exporters", id]))) return [];
+    const settings = valueAt(config, ["exporters", id]);
+    const blocks = settingAt(settings, "sending_queue.block_on_overflow") === true;
+    // Any other receiver drops refused lines at once, so a later restart would save none.
+    const waits = (it: string): boolean => blocks || settingAt(retryOf(config, it), "enabled") === true;
+    const readers = feeding
+      .flatMap((it) => it.receivers)
+      .filter((it) => rowOf("receivers", it).dropsAtStop && waits(it));
+    if (readers.length === 0 || !hasPersistentQueue(settings)) return [];
     const intervalsMs = readers.map((it) => durationAt(retryOf(config, it), "max_interval") ?? DEFAULT_RETRY_MS);
     const isPushedBack = feeding.every((it) => pushesBack(it, config));
-    return { id, retryMs: RETRY_JITTER * Math.max(...intervalsMs), isPushedBack };
+    return { id, readers, blocks, retryMs: RETRY_JITTER * Math.max(...intervalsMs), isPushedBack };
   });
 }
 
@@ -33,7 +39,7 @@ function lineFeedsOf(config: unknown): LineFeed[] {
 function pipelinesBefore(exporter: string, all: readonly Pipeline[], config: unknown): Pipeline[] {
   const found = new Set(all.filter((it) => it.exporters.includes(exporter)));
   for (const { receivers } of found) {
-    const connectors = receivers.filter((id) => valueAt(config, ["connectors", id]) !== undefined);
+    const connectors = receivers.filter((id) => isConnector(config, id));
     for (const it of all) if (it.exporters.some((id) => connectors.includes(id))) found.add(it);
   }
   return [...found];

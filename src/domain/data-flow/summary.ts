@@ -33,6 +33,10 @@ export type ExporterFlow = Component & {
   isBatching?: true | undefined;
   /** A log receiver may hold lines for which this queue on disk had no room. Absent with an updater before 0.6.0. */
   delaysLines?: true;
+  /** The next collector would read those lines again. */
+  keepsLines?: true;
+  /** In one of a run's first reports: the previous collector may have skipped lines, because no pin was in place. */
+  skippedLines?: true;
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;
   /**

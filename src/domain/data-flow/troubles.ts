@@ -17,6 +17,8 @@ export type Trouble = {
   error?: string | null;
   /** The memory limiter that makes a receiver refuse. */
   limiter?: string;
+  /** The exporter whose queue had no room for a receiver's data. */
+  fullQueue?: string | null;
   queueFill?: number | null;
   complaint?: Pick<Complaint, "type" | "key">;
   sinceMs: number;
@@ -42,6 +44,15 @@ function stateOf(it: Reported, found: readonly Reported[]): Trouble["is"] | unde
 export const refusingLimiter = (found: readonly Reported[]): string | undefined =>
   found.find(({ site, result }) => site.kind === "processor" && result === "lost" && isLimiter(site.id))?.site.id;
 
+/** A report shows no pipelines, so a receiver is known to feed an exporter only if one of them is alone in its signal. */
+function fullQueueOf(report: FlowReport, { site }: Reported): string | null {
+  if (!("run" in report)) return null;
+  const receivers = report.receivers.filter((it) => it.signal === site.signal);
+  const exporters = report.exporters.filter((it) => it.signal === site.signal);
+  const isFed = receivers.length === 1 || exporters.length === 1;
+  return (isFed && exporters.find((it) => it.delaysLines)?.id) || null;
+}
+
 /** Undefined if there are none. */
 export function troublesIn(
   report: FlowReport,
@@ -56,13 +67,15 @@ export function troublesIn(
     const { error, queueFill = null } = it.details ?? {};
     const limiter = it.site.kind === "receiver" && refusingLimiter(found);
     const share = it.measured === 0 ? 1 : lostShare(it);
+    const isOnlySlow = is === "queued" && it.measured > 0;
     all.push([
       siteKey(it.site),
       {
         site: it.site,
         is,
         share,
-        ...(error && { error }),
+        ...((error || isOnlySlow) && { error: error ?? null }),
+        ...(it.site.kind === "receiver" && { fullQueue: fullQueueOf(report, it) }),
         queueFill,
         ...(limiter && { limiter }),
         // An outage that began within the window has cost that share of it.

@@ -81,15 +81,13 @@ const encodeComplaints = ({ isFromStart, rows }: Complaints, hasErrors: boolean)
 ];
 
 const hasFlag = (flags: unknown, flag: number): boolean => isCount(flags) && (flags & flag) !== 0;
-const QUEUE = { isBatching: 1, delaysLines: 2 } as const;
+const QUEUE = { isBatching: 1, delaysLines: 2, keepsLines: 4, skippedLines: 8 } as const;
+const QUEUE_FLAGS = Object.keys(QUEUE) as (keyof typeof QUEUE)[];
 
 /** An absent value is null if another one follows it, and is left out otherwise. */
-function optionalValues(
-  { maybeRejected, bytes, error, isBatching, delaysLines }: ExporterFlow,
-  count: number,
-): (number | string | null)[] {
-  const queue = (delaysLines ? QUEUE.delaysLines : 0) + (isBatching ? QUEUE.isBatching : 0) || null;
-  const values = [maybeRejected ?? null, bytes ?? null, error ?? null, queue].slice(0, count);
+function optionalValues(it: ExporterFlow, count: number): (number | string | null)[] {
+  const queue = QUEUE_FLAGS.reduce((sum, flag) => sum + (it[flag] ? QUEUE[flag] : 0), 0) || null;
+  const values = [it.maybeRejected ?? null, it.bytes ?? null, it.error ?? null, queue].slice(0, count);
   return values.slice(0, values.findLastIndex((it) => it !== null) + 1);
 }
 
@@ -208,6 +206,8 @@ const decodeExporter = ([
   ...(isCount(bytes) && { bytes }),
   ...(hasFlag(queue, QUEUE.isBatching) && { isBatching: true }),
   ...(hasFlag(queue, QUEUE.delaysLines) && { delaysLines: true }),
+  ...(hasFlag(queue, QUEUE.keepsLines) && { keepsLines: true }),
+  ...(hasFlag(queue, QUEUE.skippedLines) && { skippedLines: true }),
 });
 
 function rowsOf(value: unknown, counts: number): Row[] | undefined {

@@ -10,16 +10,22 @@ const EXPRESSION =
  * The sorted, unique references in `config`, which is parsed YAML. For nested references, only the innermost one is
  * returned.
  */
-export const referencesOf = (config: unknown): string[] => [...new Set(collect(config))].toSorted();
-
-function collect(value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap(collect);
-  if (isMap(value)) return Object.values(value).flatMap(collect);
-  if (typeof value !== "string" || !value.includes("${")) return [];
-  return Array.from(value.matchAll(EXPRESSION)).flatMap(([, name, path]) => {
+export function referencesOf(config: unknown): string[] {
+  const references = matchesOf(config, EXPRESSION).flatMap(([, name, path]) => {
     if (name !== undefined) return `env:${name}`;
     return path === undefined ? [] : `file:${path}`;
   });
+  return [...new Set(references)].toSorted();
+}
+
+/** The names of all variables in `config`, also of those with a default. */
+export const variablesOf = (config: unknown): string[] => [
+  ...new Set(matchesOf(config, /\$\{(?:env:)?(\w+)(?:\}|:-)/g).map(([, name = ""]) => name)),
+];
+
+function matchesOf(value: unknown, pattern: RegExp): RegExpExecArray[] {
+  if (Array.isArray(value) || isMap(value)) return Object.values(value).flatMap((it) => matchesOf(it, pattern));
+  return typeof value === "string" && value.includes("${") ? [...value.matchAll(pattern)] : [];
 }
 
 export const filesOf = (references: readonly string[]): string[] =>

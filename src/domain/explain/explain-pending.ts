@@ -279,9 +279,9 @@ const STRANDED_QUEUE: Omit<Explained, "what"> = {
 };
 
 const FULL_QUEUE: Omit<Explained, "what"> = {
-  next: { what: "the host gets the offer up to three minutes after its queue has room", atMs: null },
+  next: { what: "the host gets the offer once its updater reports that the queue has taken the lines", atMs: null },
   waitsFor: "host",
-  todo: "repair the backend if it is still slow or down, and wait; once only such hosts are left, the rollout is held, and resume with a reason gives up those lines",
+  todo: "repair the backend if it is still slow or down, and wait; once only such hosts are left, the rollout is held, and resume with a reason restarts them anyway",
 };
 
 /** The waits that the causes above do not describe in more detail. */

@@ -23,7 +23,17 @@ const sample = (atMs: number, windowMs: number, counts: Counts, uptimeMs = atMs)
 /** The reports follow a healthy one. The stop comes `ageMs` after the last, and takes `tookMs`. */
 function lost(
   reports: Counts[],
-  { ageMs = 0, tookMs = 500, windowMs = 60_000, otlp = {}, isKnown = true, isMoved = false, receiver = "otlp" } = {},
+  {
+    ageMs = 0,
+    tookMs = 500,
+    windowMs = 60_000,
+    otlp = {},
+    isKnown = true,
+    isMoved = false,
+    receiver = "otlp",
+    continuesReading = true,
+    hasSkipped = false,
+  } = {},
 ) {
   const config = {
     receivers: { [receiver]: {} },
@@ -35,16 +45,19 @@ function lost(
   return lostQueues({
     before,
     after: sample(stopMs + tookMs + 5_000, 5_000, { sent: 500 }, 5_000),
+    skipped: hasSkipped ? [{ id: "otlp", signal: "logs" }] : [],
     stopMs,
     structure: isKnown ? structureOf(stringify(config), "") : NO_STRUCTURE,
     outputs: isKnown ? topologyOf(config).outputs : [],
     abandoned: isMoved ? abandonedState(keepersOf(config), []) : [],
+    continuesReading,
   }).map(({ items, isCertain }) => [items, isCertain]);
 }
 
 const DEAD = [{ queueSize: 120 }, { queueSize: 240 }];
 const SLOW = [{ sent: 3_000, queueSize: 60 }];
 const FULL = [{ queueSize: 990, failed: 700 }];
+const PINNED = [{ ...FULL[0], delaysLines: true, keepsLines: true }] as const;
 const STORED = { sending_queue: { storage: "a" } };
 
 test.each([
@@ -68,6 +81,17 @@ test.each([
     [null, false],
   ],
   ["a file receiver, if that on disk is full", () => lost(FULL, { otlp: STORED, receiver: "filelog" }), [null, false]],
+  [
+    "a file receiver whose pinned positions are not read again",
+    () => lost([...PINNED], { otlp: STORED, receiver: "filelog", continuesReading: false }),
+    [null, false],
+  ],
+  ["a file receiver that stopped before its pin", () => lost([], { otlp: STORED, hasSkipped: true }), [null, false]],
+  [
+    "a file receiver, once, if both collectors report it",
+    () => lost(FULL, { otlp: STORED, receiver: "filelog", hasSkipped: true }),
+    [null, false],
+  ],
   ["an unknown configuration", () => lost(DEAD, { isKnown: false }), [null, false]],
 ])("a restart loses the queue of %s", (_name, run, expected) => {
   expect(run()).toEqual([expected]);
@@ -77,6 +101,7 @@ test.each([
   ["a persistent queue", () => lost(DEAD, { otlp: { sending_queue: { storage: "file_storage" } } })],
   ["a persistent queue with room for a file's lines", () => lost(DEAD, { otlp: STORED, receiver: "filelog" })],
   ["a full persistent queue whose senders are refused", () => lost(FULL, { otlp: STORED })],
+  ["a file receiver whose positions are pinned", () => lost([...PINNED], { otlp: STORED, receiver: "filelog" })],
   ["a queue that drained before the collector was killed", () => lost(SLOW, { tookMs: 3_000 })],
   ["a queue that is short enough to drain", () => lost([{ sent: 5_400, queueSize: 12 }], { tookMs: 10_000 })],
   ["a request in flight", () => lost([{ queueSize: 1 }])],

@@ -36,7 +36,7 @@ export type LostQueue = {
   isUnmeasured?: true;
   /** The updater is to send it, which removes this entry. */
   isPending?: true;
-  /** The queue is kept, but it had no room for the batch that a log receiver held. */
+  /** The queue is kept, but a log receiver stopped before its lines were in it. */
   wasFull?: true;
 };
 export type RestartCause = "change" | "revert" | "rollback";
@@ -47,6 +47,8 @@ export type Restart = {
   before: readonly FlowSample[];
   /** The first sample of the next collector. */
   after: FlowSample;
+  /** The exporters for which the updater has found that this restart may have skipped lines. */
+  skipped: readonly Named[];
   /** When the supervisor was told to restart it. Null if the server does not know, as for a version. */
   stopMs: number | null;
   /** Both are from the configuration of the collector that was stopped. */
@@ -58,6 +60,8 @@ export type Restart = {
   abandoned: readonly Abandoned[];
   /** The updater sends the abandoned queues that have a successor. */
   canSend?: boolean;
+  /** The next collector reads the same files from the same offsets. */
+  continuesReading: boolean;
 };
 
 /** The supervisor kills a collector that has not stopped after this time. Until then, the collector sends on. */
@@ -82,15 +86,17 @@ export function lostQueues(restart: Restart): LostQueue[] {
         ? { ...it, isCertain: false, isPending: true }
         : it,
   );
-  return [...left, ...exporters.flatMap((it) => refusedBatch(it, restart) ?? [])];
+  const held = exporters.filter((it) => losesLines(it, restart));
+  const skipped = restart.skipped.filter((it) => !find(held, it));
+  const lines = { items: null, isCertain: false, wasFull: true } as const;
+  return [...left, ...[...held, ...skipped].map(({ id, signal }) => ({ exporter: id, signal, ...lines }))];
 }
 
-function refusedBatch(exporter: ExporterFlow, { outputs }: Restart): LostQueue | undefined {
+function losesLines(exporter: ExporterFlow, { outputs, continuesReading }: Restart): boolean {
   const { isPersistent, inputs = [] } = find(outputs, exporter) ?? {};
   // An updater before 0.6.0 reports only the queue's size.
   const isBlocked = isPersistent && isFull(exporter) && inputs.some((id) => rowOf("receivers", id).dropsAtStop);
-  if (!isBlocked && !exporter.delaysLines) return undefined;
-  return { exporter: exporter.id, signal: exporter.signal, items: null, isCertain: false, wasFull: true };
+  return !(exporter.keepsLines && continuesReading) && (isBlocked || exporter.delaysLines) === true;
 }
 
 type Named = Pick<ExporterFlow, "id" | "signal">;
@@ -262,7 +268,7 @@ function describeLosses(all: readonly HostLoss[], kind: Kind, of: string): strin
   });
   const when = `${losses.length > 1 ? "first " : ""}at ${instantText(first.atMs)}`;
   if (kind === "full")
-    return `${restart} may have lost log records, ${when}: a stopping receiver drops the lines that did not fit into ${listText(places)}, which are up to a few hundred, or the rest of a compressed file`;
+    return `${restart} may have lost log records, ${when}: a stopping receiver skips the rest of a compressed or rotated file, and up to a few hundred lines that wait for room in ${listText(places)}`;
   if (kind === "pending")
     return `${restart} left ${amountText(queues)} in ${listText(places)}, ${when}: the updater has not reported this data as sent`;
   if (kind === "unmeasured")
@@ -286,6 +292,6 @@ const ON_DISK = {
   todo: "the abandoned queue's file stays on the host; an exporter with that ID and storage sends its data",
 };
 const FULL = {
-  noun: "full on-disk queue",
-  todo: "send the lines again if their file still has them; a larger sending_queue.queue_size outlasts a longer outage",
+  noun: "on-disk queue",
+  todo: "check the backend for a gap, and send any missing lines again; if the queue was full, raise sending_queue.queue_size",
 };

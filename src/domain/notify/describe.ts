@@ -142,7 +142,7 @@ const RULES: Rules = {
   }),
   freeze_started: ({ fleet, by, reason, until }) => ({
     title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${formatTime(until)}`}: ${reason}`,
-    todo: `No new update starts. Rollbacks, reverts and first configurations still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,
+    todo: `No new update starts. Rollbacks, reverts and the first configuration of a host without traffic still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,
     path: fleet === null ? "/" : fleetPath(fleet),
   }),
   freeze_ended: ({ fleet, by, reason }) => ({

@@ -1,6 +1,7 @@
 /** Describes the symptoms of one cause as one problem. */
 import {
   causeOfError,
+  causeOfFullQueue,
   causeOfLimiter,
   causeOfUnreadLines,
   type ErrorCause,
@@ -93,9 +94,10 @@ function destinationOf(symptoms: readonly Symptom[]): string[] {
   return host && exporter ? [`${printableName(host.hostName)} sends to ${shortList(exporter.addresses)}`] : [];
 }
 
-function causeOf({ is, site, error, limiter }: Trouble): ErrorCause | undefined {
+function causeOf({ is, site, error, limiter, fullQueue }: Trouble): ErrorCause | undefined {
   if (is === "unread") return causeOfUnreadLines(site.id);
-  return limiter === undefined ? causeOfError(site, error ?? "") : causeOfLimiter(limiter);
+  if (limiter !== undefined) return causeOfLimiter(limiter);
+  return fullQueue ? causeOfFullQueue(site.id, fullQueue) : causeOfError(site, error ?? "");
 }
 
 function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Problem[] {

@@ -14,7 +14,7 @@ const FOR_FLOW: Partial<Record<FlowCause, string>> = {
   blind: "check in your backend that the data arrives, and resume only if it does",
   undrained: "wait until the queue has drained; check its backend if that takes long",
   queue_full:
-    "repair the backend if it is still slow or down, and wait; the rollout continues up to three minutes after the queue has room",
+    "repair the backend if it is still slow or down, and wait; the rollout continues once the queue has room and the log receiver has retried",
   closed_endpoint: "make the next fleet receive at the new endpoint too; the rollout then continues",
 };
 const FOR_LACK: Record<Lack, string> = {

@@ -8,7 +8,7 @@ import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/data-
 import { BASELINE_MS } from "../../domain/data-flow/gate/baseline.ts";
 import type { Direction } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
-import { CONGESTION, strandingOf } from "../data-flow/stranded-queues.ts";
+import { congestionOf, strandingOf } from "../data-flow/stranded-queues.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET, type WaveScope, hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
@@ -70,7 +70,7 @@ const factsOf = (pending: string): string => `
          (select jsonb_build_object('atMs', ${msOf("at")}, 'sinceMs', ${msOf("coalesce(stalled_since, behind_since)")}, 'report', report,
              'exempt', (select jsonb_build_object('redirected', redirected, 'persistent', persistent) from queue_exemptions where fleet = $1 and n = $2 and n > 0))
            from flow_hosts where host = x.host and (delivery = 'stalled' or behind_since is not null)) as stall,
-      ${strandingOf("x")} as stranding, ${CONGESTION} as congestion
+      ${strandingOf("x")} as stranding, ${congestionOf("x")} as congestion
     from (${pending}) x join agents c on c.uid = x.host
       cross join lateral (select x.first_config and (c.receives_data or ${HIDES_CONFIG} and (select delivery = 'delivering'
         and at > $3::timestamptz - interval '${FLOW_TIMING.staleAfterMs} ms' from flow_hosts where host = x.host) is true) as is_adopted) s

@@ -50,7 +50,7 @@ export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[])
     const quiet = notable.flatMap((it) => (it.quiet === null ? [] : { ...it, quiet: it.quiet }));
     const changed = notable.filter(({ hasChanged }) => hasChanged).map(({ host }) => host);
     await notifyAgentChanges(db, [{ scope: "status", hosts: [...changed, ...(await noteSilences(db, quiet))] }]);
-    await noteRestarts(db, notable, firstMs);
+    await noteRestarts(db, round, notable, firstMs);
     const actives = new Map(notable.map(({ host, active }) => [host, active]));
     const restarted = new Map<string, FleetSample>();
     for (const [i, { host, atMs, report }] of round.entries()) {
@@ -66,12 +66,19 @@ export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[])
   return samples;
 }
 
-/** Records the losses of the collectors that were restarted with queued data, or with a queue on disk. */
-async function noteRestarts(db: Db, notable: readonly Notable[], atMs: number): Promise<void> {
+/** Records the losses of the collectors that were restarted with queued data or a queue on disk, or skipped lines. */
+async function noteRestarts(
+  db: Db,
+  round: readonly ReceivedFlow[],
+  notable: readonly Notable[],
+  atMs: number,
+): Promise<void> {
   const restarted = (wasQueued: boolean): string[] =>
     notable.flatMap((it) => (it.mayBeNew && it.wasQueued === wasQueued ? it.host : []));
-  const hosts = [...restarted(true), ...(await findHostsWithStorage(db, restarted(false), atMs))];
-  for (const [host, samples] of await readFlowSamples(db, hosts, 0)) await recordQueueLoss(db, host, samples);
+  const skipped = round.filter(({ report }) => "exporters" in report && report.exporters.some((it) => it.skippedLines));
+  const stored = await findHostsWithStorage(db, restarted(false), atMs);
+  const hosts = new Set([...restarted(true), ...stored, ...skipped.map(({ host }) => host)]);
+  for (const [host, samples] of await readFlowSamples(db, [...hosts], 0)) await recordQueueLoss(db, host, samples);
 }
 /** Reports take different times to arrive. */
 const START_SLACK_MS = 2_000;

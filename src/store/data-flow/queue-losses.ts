@@ -1,6 +1,6 @@
 /** Records what the restarts for offers have lost from the exporters' queues, and reads it for rollouts and hosts. */
 import { hash } from "node:crypto";
-import { abandonedState, keepersOf, queueFilesOf } from "../../domain/collector/stored-state.ts";
+import { abandonedState, continuesReading, keepersOf, queueFilesOf } from "../../domain/collector/stored-state.ts";
 import { drainingIn } from "../../domain/data-flow/gate/flow-change.ts";
 import { collectorStartMs, type FlowSample } from "../../domain/data-flow/summary.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
@@ -43,11 +43,15 @@ export async function findHostsWithStorage(db: Db, hosts: readonly string[], atM
   return rows.map(({ host }) => host);
 }
 
-/** `samples`: the host's stored samples, oldest first, of which the last is the first of a new collector. */
+/** `samples`: the host's stored samples, oldest first, of which the last is the first of a new collector, or reports skipped lines. */
 export async function recordQueueLoss(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
-  const [last, after] = samples.slice(-2);
-  if (last === undefined || after === undefined || last.run === after.run) return;
-  for (const [at, offer] of (await findOffers(db, host, last, collectorStartMs(after))).entries()) {
+  const latest = samples.at(-1);
+  const lastAt = samples.findLastIndex(({ run }) => run !== latest?.run);
+  const [last, after] = [samples[lastAt], samples[lastAt + 1]];
+  const skipped = latest?.exporters.filter((it) => it.skippedLines) ?? [];
+  if (last === undefined || after === undefined || (after !== latest && skipped.length === 0)) return;
+  const offers = await findOffers(db, host, last, collectorStartMs(after));
+  for (const [at, offer] of offers.entries()) {
     const yaml = offer.config?.toString("utf8");
     const { outputs, keepers } = topologyOf(parseRendered(yaml ?? ""));
     const next = offer.next === null ? keepers : keepersOf(parseRendered(offer.next.toString("utf8")));
@@ -55,11 +59,13 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
     const queues = lostQueues({
       before: at === 0 ? samples.filter(({ run }) => run === last.run) : [],
       after,
+      skipped: at === offers.length - 1 ? skipped : [],
       stopMs: offer.stopMs,
       structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
       outputs,
       draining: drainingIn(keepers),
       abandoned,
+      continuesReading: continuesReading(keepers, next),
       canSend: offer.cause !== "change" && abandoned.length > 0 && (await findQueueSenders(db, [host])).has(host),
     }).map((it) => ({
       ...it,

@@ -10,9 +10,14 @@ import { runningOf } from "./checked-restarts.ts";
 /** SQL for a row `fh` of `flow_hosts`: the collector `c` has had no offer since. */
 const IS_CURRENT = "fh.host = c.uid and not exists (select from attempts where host = c.uid and offered_at > fh.at)";
 
+/** SQL for a row `q` of `queue_exemptions` and its rollout `r`: the catch-up `target` brings the collector `c` this change. */
+const isMissed = (target: string): string => `$2 = 0 and ${target}.to_config_hash is not null and r.state = 'succeeded'
+  and (select from_config_hash from targets where (fleet, n, host) = ($1, q.n, c.uid)) = c.remote_config_hash`;
+
 /** SQL for the `Congestion` of the collector `c` in rollout `$1/$2`. Null without a full queue. */
-export const CONGESTION = `(select jsonb_build_object('report', fh.report,
-      'redirected', coalesce((select redirected from queue_exemptions where fleet = $1 and n = $2), '{}'),
+export const congestionOf = (target: string): string => `(select jsonb_build_object('report', fh.report,
+      'redirected', array(select unnest(q.redirected) from queue_exemptions q join rollouts r using (fleet, n)
+        where q.fleet = $1 and q.redirected <> '{}' and (q.n = $2 or ${isMissed(target)})),
       'allowances', (select accepted_drops || coalesce(policy->'dataFlow'->'allowances', '[]') from rollouts where fleet = $1 and n = $2))
     from flow_hosts fh where fh.has_full_queue and ${IS_CURRENT})`;
 
@@ -25,22 +30,22 @@ export const strandingOf = (target: string): string => `(select jsonb_build_obje
   from (select jsonb_agg(jsonb_build_object('queues', q.stranded, 'gate', r.policy->'dataFlow',
           'resumed', r.accepted_drops || (select accepted_drops from rollouts where fleet = $1 and n = $2))) as rollouts
       from queue_exemptions q join rollouts r using (fleet, n) where q.fleet = $1 and q.stranded is not null
-        and (q.n = $2 or $2 = 0 and ${target}.to_config_hash is not null and r.state = 'succeeded'
-          and (select from_config_hash from targets where (fleet, n, host) = ($1, q.n, c.uid)) = c.remote_config_hash)) m
+        and (q.n = $2 or ${isMissed(target)})) m
   where m.rollouts is not null)`;
 
 const IS_CHECKED = "a.phase = 'pending' and coalesce(a.intent, 'catch_up') = 'catch_up'";
 
-/** Some of the open hosts. None if the rollout abandons no queue, and no host has a full one. */
+/** Some of the open hosts. None if the rollout abandons no queue, and none of its hosts has a full one. */
 export async function readOpenHosts(db: Db, { fleet, n }: RolloutName): Promise<OpenHost[]> {
   const { rows } = await db.query<{ name: string; stranding: Stranding | null; congestion: Congestion | null }>(
     `select t.host_name as name,
         case when ${IS_CHECKED} then ${strandingOf("t")} end as stranding,
-        case when ${IS_CHECKED} then ${CONGESTION} end as congestion
+        case when ${IS_CHECKED} then ${congestionOf("t")} end as congestion
        from attempts a ${ITS_TARGET}
          cross join lateral (select * from agents where uid = a.host and connected offset 0) c
       where (exists (select from queue_exemptions where fleet = $1 and $2 in (0, n) and stranded is not null)
-          or exists (select from flow_hosts where has_full_queue))
+          or exists (select from flow_hosts fh where has_full_queue
+            and (select true from targets where (fleet, n, host) = ($1, $2, fh.host))))
         and a.fleet = $1 and a.n = $2 and a.finished_at is null and a.direction = 'forward'
         and not exists (select from flow_streams where (fleet, n, kept) = ($1, $2, a.host) and not is_tested) limit 100`,
     [fleet, n],

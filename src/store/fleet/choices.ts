@@ -51,14 +51,11 @@ export async function deleteChoice(tx: Db, fleet: string): Promise<void> {
 export const tellChoice = (tx: Db, fleet: string, data: Record<string, unknown>): Promise<void> =>
   appendEvent(tx, `fleet:${fleet}`, { fleet, ...data });
 
-/**
- * Returns the fleets whose plan is still valid: either the fleet allows no version choice, or the planned commit and
- * choice are still current.
- */
+/** Returns the fleets whose plan is still valid: with `mustBeCurrent`, only for the current commit and choice. */
 export async function unchangedFleets(
   tx: Db,
   commit: string,
-  planned: readonly { fleet: string; choice: string | null; isFramed: boolean }[],
+  planned: readonly { fleet: string; choice: string | null; mustBeCurrent: boolean }[],
 ): Promise<Set<string>> {
   // Use one statement, so that a new commit and the choices that it drops are seen together.
   const { rows } = await tx.query<{ commit: string | null; ids: Record<string, string> }>(
@@ -68,7 +65,8 @@ export async function unchangedFleets(
   );
   const now = rows[0] ?? { commit: null, ids: {} };
   const same = planned.filter(
-    ({ fleet, choice, isFramed }) => !isFramed || (now.commit === commit && choice === (now.ids[fleet] ?? null)),
+    ({ fleet, choice, mustBeCurrent }) =>
+      !mustBeCurrent || (now.commit === commit && choice === (now.ids[fleet] ?? null)),
   );
   return new Set(same.map(({ fleet }) => fleet));
 }

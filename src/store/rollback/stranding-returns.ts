@@ -8,7 +8,7 @@ import type { Returns } from "./read-returns.ts";
 
 /** Parsing is slow, and a preview must be quick. */
 const MAX_PAIRS = 10;
-const DROPS_LINES = "the restart could drop log lines that found a queue on disk full";
+const DROPS_LINES = "the restart could drop or repeat log lines that wait for room in a queue on disk";
 
 /** By host, a sentence about the exporters. Only the most common pairs of configurations are read. */
 export async function strandingReturns(db: Db, { returns, configs }: Returns): Promise<Map<string, string>> {

@@ -7,7 +7,7 @@ import { cached } from "../../support/cache.ts";
 import { buildArchive, buildCollector, buildSupervisor } from "../../support/processes/go-peers.ts";
 import { sh } from "./shell.ts";
 
-const CONDA = {
+export const CONDA = {
   "kubernetes-server": "1.34.3",
   "kubernetes-helm": "4.2.0",
   etcd: "3.4.16",

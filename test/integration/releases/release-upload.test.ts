@@ -2,7 +2,8 @@
 import { createHash } from "node:crypto";
 import { copyFile, readdir, readFile, rm, stat, truncate, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { ApiDeps } from "../../../src/api/app.ts";
 import { transaction } from "../../../src/store/database.ts";
 import { readWantedSet } from "../../../src/store/depot/depots.ts";
 import { releasable } from "../../../src/store/artifact/staging.ts";
@@ -15,6 +16,7 @@ import {
   uploadStore,
   type UploadWorld,
 } from "../../support/worlds/uploads.ts";
+import { createTestApi } from "../../support/worlds/api.ts";
 import { mentioning } from "../../support/mentioning.ts";
 import { readDepotPins } from "../../../src/store/artifact/depot-pins.ts";
 
@@ -372,6 +374,23 @@ describe("an upload is refused with its cause before any byte is sent", () => {
     await world.pool.query("update workers set staging = $1", [await world.store.stagingId()]);
     expect((await open(folder, "0.162.0")).statusCode).toBe(200);
   });
+});
+
+test("the system's status counts a draining worker's archives by the configured number of copies", async () => {
+  await world.myrctl(["artifacts", "upload", await world.publish("0.162.0")]);
+  await world.pool.query(
+    `insert into depots (node_id, control_url, read_url) values ('d1', 'http://d1', 'http://d1'), ('d2', 'http://d2', 'http://d2');
+     insert into copies (node_id, sha256, disks) select 'd1', sha256, 1 from artifacts`,
+  );
+  await noteDraining(world.pool, world.worker.id, new Date(), new Date());
+  onTestFinished(async () => void (await world.pool.query("update workers set draining_since = null")));
+  const settings = { artifacts: { minCopies: 1 } } as ApiDeps["settings"];
+  const shared = { database: world.api.database, controls: {} as ApiDeps["controls"] };
+  const other = await createTestApi({ world: shared, settings, tokens: false });
+  onTestFinished(() => other.close());
+  const request = { url: "/api/v1/system", headers: world.api.as.admin };
+  const answers = await Promise.all([world.api, other].map(({ app }) => app.inject(request)));
+  expect(answers.map((it) => it.json().workers[0].draining.archives)).toEqual([1, 0]);
 });
 
 async function* chunks(...parts: Buffer[]): AsyncGenerator<Uint8Array> {

@@ -45,7 +45,7 @@ export const freezeRoutes =
         tags,
         summary: "Freeze one fleet or all fleets",
         description:
-          "No new update starts after the response. Updates in progress finish. Rollbacks, reverts and first configurations are still sent.",
+          "No new update starts after the response. Updates in progress finish. Rollbacks, reverts and the first configuration of a host without traffic are still sent.",
         body: schemas.freezeBody,
         response: { ...problems, 200: schemas.freezeSet },
       },

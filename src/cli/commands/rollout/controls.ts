@@ -62,8 +62,7 @@ const HELP: Record<ControlName, string> = {
   "skip-window": "Let a rollout run outside its maintenance windows",
 };
 const REASON_HELP: Partial<Record<ControlName, string>> = {
-  resume:
-    "Reason, recorded in the audit log; required after the failure threshold was exceeded or a wave had no healthy host",
+  resume: "Reason, recorded in the audit log; required if failed hosts or a check have paused the rollout",
   rollback: "Reason, recorded in the audit log (required)",
   abort: "Reason, recorded in the audit log (required)",
   promote: "Reason, recorded in the audit log (required)",

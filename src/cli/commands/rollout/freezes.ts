@@ -9,11 +9,13 @@ import { UsageError } from "../../usage-error.ts";
 
 type Options = { fleet?: string; reason?: string; until?: string };
 
+const EXEMPT = "Rollbacks, reverts and the first configuration of a host without traffic are still allowed.";
+
 /** `myrctl freeze`, `myrctl unfreeze` and `myrctl freezes list`. */
 export function addFreezes(program: Command, context: Context): void {
   program
     .command("freeze")
-    .description("Stop all new updates. Rollbacks, reverts and first configurations are still allowed.")
+    .description(`Stop all new updates. ${EXEMPT}`)
     .summary("Stop new updates in all fleets or in one")
     .option("--fleet <name>", "Freeze only this fleet (default: all fleets)")
     .requiredOption("--reason <text>", "Reason, shown in the web UI and recorded in the audit log")
@@ -55,7 +57,7 @@ function instantOf(text: string): string {
 const frozenText = ({ changed, freeze }: Schemas["FreezeSet"]): string =>
   [
     `${changed ? "Frozen" : "Already frozen"}: ${freezeLine(freeze)}`,
-    "Updates in progress will finish. Rollbacks, reverts and first configurations are still allowed.",
+    `Updates in progress will finish. ${EXEMPT}`,
     `To lift the freeze, ${freeze.lift}`,
   ]
     .map(plain)

@@ -78,7 +78,7 @@ export const receivers: Rows<Receiver> = {
   journald: { ...LOG_READER, isHostBound: true, reads: JOURNAL_SOURCES },
   k8s_cluster: { isUnbuffered: true, isHostBound: true, sample: "cluster", labels: CLUSTER_LABELS },
   k8s_events: { isHostBound: true, restartCost: "can skip the events that occur meanwhile" },
-  k8s_objects: { isHostBound: true, renamed: "0.151.0" },
+  k8s_objects: { isHostBound: true, restartCost: "can skip the changes that it watches for", renamed: "0.151.0" },
   kafka: {
     keeps: ["consumer group", "group_id", "otel-collector"],
     topicsOn: ["brokers", "localhost:9092"],

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
+import type { Finding } from "../finding.ts";
 import { causeOfError } from "./error-causes.ts";
+import { headlineOf as headlineOfFinding } from "./headline.ts";
 
 const headlineOf = (error: string) => causeOfError({ kind: "exporter", id: "otlp/$&" }, `${error} tenant-7`)?.headline;
 
@@ -16,4 +18,12 @@ test.each([
 
 test("an unknown error has no cause", () => {
   expect(headlineOf("dropped 401 items")).toBeUndefined();
+});
+
+test.each([
+  ["exporter", true],
+  ["receiver", false],
+])("whether the headline for a removed %s says that the exporter is removed", (removed, expected) => {
+  const finding = { site: { kind: "exporter", signal: "logs", id: "otlp" }, details: { removed } } as Finding;
+  expect(headlineOfFinding(finding).includes("removes exporter otlp")).toBe(expected);
 });

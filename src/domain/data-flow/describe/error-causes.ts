@@ -65,6 +65,11 @@ export const causeOfLimiter = (id: string): ErrorCause => ({
   remedy: "Raise the processor's limit in Git if the host has the memory, or spread the load over more hosts",
 });
 
+export const causeOfFullQueue = (receiver: string | null, exporter: string): ErrorCause => ({
+  headline: `Receiver ${receiver} refuses data when the queue of ${exporter} is full`,
+  remedy: "Check that the senders retry. If the queue stays full, check the exporter's backend",
+});
+
 export const causeOfUnreadLines = (id: string | null): ErrorCause => ({
   headline: `Receiver ${id} makes no records from the new lines of its files`,
   remedy: "Check that the receiver's operators can parse the lines, and correct them in Git",

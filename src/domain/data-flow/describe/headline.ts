@@ -15,6 +15,7 @@ export function headlineOf(it: Finding, signals?: readonly string[]): string {
   if (known !== undefined) return known.headline;
   if (details.processor !== undefined)
     return `Processor ${details.processor.id} drops ${shareText(details.processor.share)} of its ${site.signal}`;
+  if (details.removed === site.kind) return `The change removes ${site.kind} ${site.id}, which carried ${site.signal}`;
   if (details.removed !== undefined)
     return `The change removes the ${details.removed} that delivered ${site.signal} to ${site.id}`;
   if (rule === "blind_exporter") return `The counters of exporter ${site.id} cannot show whether the change delivers`;

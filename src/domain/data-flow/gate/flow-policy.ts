@@ -239,7 +239,8 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "split") return `that the traces of ${component ?? ""} may be sampled in parts`;
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
   if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
-  if (of === "lines") return `dropping the log lines that wait for room in the queue of ${component ?? ""}`;
+  if (of === "lines")
+    return `dropping or repeating the log lines that wait for room in the queue of ${component ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;
   const isRise = of === "growth" || of === "surge";
   const amount = !isRise && drop >= 1 ? "no" : `${Math.round(drop * 100)}% ${isRise ? "more" : "fewer"}`;

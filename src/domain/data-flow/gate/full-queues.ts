@@ -1,6 +1,6 @@
 /**
- * A log receiver that stops drops the lines that wait for room in a full queue, and saves its position after them. No
- * setting prevents that, so the restart waits until the queue has taken them, unless a user gives them up.
+ * A log receiver that stops drops the lines that wait for room in a full queue, or repeats earlier ones if the updater
+ * has pinned its positions. So the restart waits until the queue has taken them, unless a user accepts that.
  */
 import { streamKey } from "../streams.ts";
 import { decodeReport } from "../wire.ts";

@@ -140,7 +140,7 @@ function describeQueues(queues: readonly Undrained[], host: string): string {
   const ids = listText([...new Set(queues.map((it) => printableName(it.id)))].toSorted());
   if (queues[0]?.offsets) return `the change abandons ${queues[0].offsets}; a resume would accept that loss`;
   if (queues[0]?.isFull)
-    return `a restart could drop log lines that found the queue on disk of ${ids} full; ${printableName(host)} waits until its updater reports that the queue has taken them, unless resume confirms that loss`;
+    return `a restart could drop or repeat log lines that wait for room in the queue on disk of ${ids}; ${printableName(host)} waits until its updater reports that the queue has taken them, unless resume accepts that risk`;
   if (queues.some((it) => it.isLog))
     return `the change abandons the write-ahead log of ${ids}; to lose nothing, keep its wal.directory; resume gives up the data that is in the log at the restart`;
   return queues.some((it) => it.isFed)

@@ -206,8 +206,8 @@ export const rolloutPolicySpec = z
       .default([])
       .meta({
         description:
-          "Updates start only inside these windows, except for rollbacks, reverts and first configurations. Targets " +
-          "that have started finish. Overlapping windows are merged. If empty, updates may start at any time.",
+          "Updates start only inside these windows, except for rollbacks, reverts and the first configuration of a host " +
+          "without traffic. Targets that have started finish. Overlapping windows are merged. If empty, updates may start at any time.",
       }),
     freezes: z
       .array(freeze)
@@ -215,8 +215,8 @@ export const rolloutPolicySpec = z
       .optional()
       .meta({
         description:
-          "Periods in which no new update starts, such as holidays; at most 100. Unlike the other fields, they " +
-          "also apply to running rollouts. Rollbacks, reverts and first configurations are exempt.",
+          "Periods in which no new update starts, such as holidays; at most 100. They also apply to running " +
+          "rollouts. Rollbacks, reverts and the first configuration of a host without traffic are exempt.",
       }),
     finishInWindow: z
       .boolean()
