@@ -53,7 +53,7 @@ myriarchd:
   artifacts.downloadTokenTtl: "Lifetime of a download token; `0` means no limit. At half of it, the offer is sent again with a new token"
   artifacts.agentBaseUrls: "Base URLs for downloads. Each updater gets the one that matches its server address, or `server.publicUrl` if none does"
   artifacts.allowInsecureAgentBaseUrls: "Allows http entries in `agentBaseUrls` in production, with a warning for each"
-  artifacts.minCopies: "Number of depots that must have an artifact before it is offered and its staged copy is deleted"
+  artifacts.minCopies: "Number of depots that must have an artifact before it is offered and its staged copy is deleted. An offer does not wait for unreachable depots"
   artifacts.keepFor: "How long a release stays on the depots once no fleet, rollout, offer, host or pin needs it"
   artifacts.maxConcurrentDownloads: "Concurrent downloads per API process. Further requests are told when to retry"
   artifacts.downloadCacheSize: "Memory per API process for the [download cache](../operate/server.md#memory-and-disks). Archives that do not fit are streamed from the depots; `0` turns the cache off"
