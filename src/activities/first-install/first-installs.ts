@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { assetName } from "../../domain/artifact/asset.ts";
 import { decideStep, SILENCE_MS } from "../../domain/first-install/decide.ts";
+import { keepsShownStatus } from "../../domain/first-install/explain.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
@@ -92,6 +93,7 @@ function decideAll(goals: readonly HostGoal[], nowMs: number): FirstInstallChang
       changes.ended.push(updater);
       continue;
     }
+    if (keepsShownStatus(host.row, status)) continue;
     const { distribution = null, version = null } = host.offer ?? goal.release ?? {};
     const row = { updater, fleet, fleetReason, distribution, version, ...status, failure };
     if (!isDeepStrictEqual(row, host.row)) changes.rows.push(row);

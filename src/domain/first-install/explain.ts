@@ -97,6 +97,10 @@ const ADVICE: Record<FirstInstallState, Advice> = {
 export const requiredAction = (state: FirstInstallState): string | null =>
   ADVICE[state].waitsFor === "person" ? ADVICE[state].todo : null;
 
+/** Every commit makes each fleet `pending` until it is planned. That must not hide a problem, or reset its age. */
+export const keepsShownStatus = (shown: Status | null, next: Status): boolean =>
+  next.state === "pending" && shown !== null && ["failed", "archive_failed", "blocked", "frozen"].includes(shown.state);
+
 /** When a failed install is offered again; null in every other state. */
 export const retryAtOf = ({ state, failure }: FirstInstall): number | null =>
   state === "failed" ? (failure?.retryAtMs ?? null) : null;

@@ -244,6 +244,21 @@ test("a failed install is offered again after its delay, and not before", async 
   expect(await rowOf(updater)).toMatchObject({ state: "installing", failure: { count: 1 } });
 });
 
+test("a failed install stays failed while a later commit waits for the planner", async () => {
+  await world.commit("0.161.0");
+  const updater = startUpdater();
+  answer(updater, await offerTo(updater), PACKAGE_STATUS.installFailed, "health: the collector exited");
+  const failed = await inState(updater, "failed");
+  // A host in another state shows that a pass has found the fleet unplanned.
+  const other = startUpdater({ ...NEW, "host.name": "new-2", [distribution]: "otelcol" });
+  await eventually("a pass before the planner", async () => {
+    await world.pool.query("update fleets set seen_commit = null where name = $1", [world.fleet]);
+    await advanceAt(0);
+    return (await rowOf(other))?.state === "pending";
+  });
+  expect(await rowOf(updater)).toEqual(failed);
+});
+
 test("the archive is fetched and kept, and is offered when it is replicated", async () => {
   await world.commit("0.163.0");
   const updater = startUpdater();
