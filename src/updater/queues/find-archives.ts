@@ -16,12 +16,12 @@ export async function listBatchedArchives(readers: readonly FileReader[]): Promi
   return archives;
 }
 
-export async function findInterrupted(open: OpenLogs, listed: OpenLogs, stop: Interruption): Promise<OpenLogs> {
+export async function findInterrupted(logs: OpenLogs, stop: Interruption, isOpen: boolean): Promise<OpenLogs> {
   const found = new Map<string, OpenLog>();
-  for (const [id, log] of new Map([...listed, ...open])) {
+  for (const [id, log] of logs) {
     if (stop.positions.some((it) => it.archives.has(id))) continue;
     const archive = await readArchive(log.path);
-    if (archive !== undefined && mayBeInterrupted({ ...archive, isOpen: open.has(id) }, stop)) found.set(id, log);
+    if (archive !== undefined && mayBeInterrupted({ ...archive, isOpen }, stop)) found.set(id, log);
   }
   return found;
 }

@@ -32,6 +32,8 @@ type Suspect = { id: string; before: Positions | undefined };
 const JUST_STARTED_MS = 60_000;
 /** By then, a new collector has met what interrupted the one before it. */
 const EVIDENCE_MS = 5_000;
+/** If the search for gzip files takes longer, the lines are repeated without its result. */
+const SEARCH_MS = 60_000;
 
 /** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
 function isUnpinnedRestart(file: OpenFile, before: OpenFile | undefined, uptimeMs: number): boolean {
@@ -45,8 +47,8 @@ export class SkippedLines {
   private readonly search: Search;
   private suspects: Suspect[] = [];
   private stop: Interruption | undefined;
-  /** The receivers whose folders have yet to be searched. */
-  private unlisted: readonly FileReader[] = [];
+  /** The search of the receivers' folders, which can outlast several checks. `dueMs` is an uptime. */
+  private folders: { readers: FileReader[]; dueMs: number; found?: Promise<OpenLogs> } = { readers: [], dueMs: 0 };
 
   constructor(search: Search) {
     this.search = search;
@@ -61,7 +63,7 @@ export class SkippedLines {
       const older = before && undecided.find((it) => it.id === id);
       return older ?? (isUnpinnedRestart(file, before?.file, uptimeMs) ? { id, before: before?.positions } : []);
     });
-    this.unlisted = now.map((it) => it.reader);
+    this.folders = { readers: now.map((it) => it.reader), dueMs: uptimeMs + SEARCH_MS };
     const stop = this.stop ?? {
       positions: earlier.map((it) => it.positions),
       finishedMs: Math.min(...earlier.map((it) => finishedMsOf(it.savesMs))),
@@ -76,13 +78,16 @@ export class SkippedLines {
   }
 
   async find(progressOf: (id: string) => ReaderProgress, open: OpenLogs, uptimeMs: number): Promise<Skip[]> {
-    const archives = this.isUndecided() ? await this.search(() => this.findArchives(open)) : undefined;
+    const search = (): Promise<OpenLogs | undefined> => this.findArchives(open).catch(() => undefined);
+    const archives = this.isUndecided() ? await this.search(search) : undefined;
+    const isOverdue = archives === undefined && uptimeMs >= this.folders.dueMs;
     const skips = this.suspects.flatMap(({ id, before }): Skip | [] => {
       const skip = { id, save: inherited(before) };
-      if (mayHaveSkipped(before, progressOf(id))) return skip;
+      if (isOverdue || mayHaveSkipped(before, progressOf(id))) return skip;
       return archives?.size ? { ...skip, archives } : [];
     });
-    this.suspects = this.suspects.filter(({ id }) => uptimeMs < EVIDENCE_MS && !skips.some((it) => it.id === id));
+    const isCleared = archives !== undefined && uptimeMs >= EVIDENCE_MS;
+    this.suspects = this.suspects.filter(({ id }) => !isCleared && !skips.some((it) => it.id === id));
     if (!this.isUndecided()) this.stop = undefined;
     return skips;
   }
@@ -91,9 +96,10 @@ export class SkippedLines {
     return this.suspects.length > 0;
   }
 
-  private async findArchives(open: OpenLogs): Promise<OpenLogs | undefined> {
-    const { stop, unlisted } = this;
-    this.unlisted = [];
-    return stop?.positions.length ? await findInterrupted(open, await listBatchedArchives(unlisted), stop) : undefined;
+  private async findArchives(open: OpenLogs): Promise<OpenLogs> {
+    const { stop, folders } = this;
+    if (!stop?.positions.length) return new Map();
+    folders.found ??= listBatchedArchives(folders.readers).then((logs) => findInterrupted(logs, stop, false));
+    return new Map([...(await folders.found), ...(await findInterrupted(open, stop, true))]);
   }
 }
