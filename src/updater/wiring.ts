@@ -123,7 +123,7 @@ function guardOf(
 ): RestartGuard | undefined {
   const { files, clock, log, layout, preflight, service } = host;
   const { storageDir, command } = settings.supervisor;
-  const watch = host.health.deps.collector;
+  const { collector: watch, isShuttingDown } = host.health.deps;
   if (process.platform !== "linux" || watch === undefined) return undefined;
   const executable = async (): Promise<string> => {
     const path = await collectorPathOf(settings, layout);
@@ -135,7 +135,7 @@ function guardOf(
     return config === undefined || Boolean(settingAt(config, "agent.use_hup_config_reload"));
   };
   const paths = { storageDir, effectiveConfig: effectiveConfigOf(settings), savedConfig: savedConfigOf(settings) };
-  return new RestartGuard({ ...parts, ...paths, files, clock, log, watch, executable, reloads });
+  return new RestartGuard({ ...parts, ...paths, files, clock, log, watch, executable, reloads, isShuttingDown });
 }
 
 export async function collectorPathOf(

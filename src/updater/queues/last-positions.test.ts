@@ -13,7 +13,7 @@ const receiver: LastReceiver = {
   positions: { latest: kept, kept, taken: 8, archives, needsPin: true },
   isRewinding: true,
 };
-const left = { readMs: 1_000_000, receivers: [receiver] };
+const left = { readMs: 1_000_000, isShutdown: true, receivers: [receiver] };
 
 test("the next updater gets only safe positions, and only once", async () => {
   const path = await mkdtemp(join(tmpdir(), "myriarch-positions-"));
@@ -26,10 +26,22 @@ test("the next updater gets only safe positions, and only once", async () => {
   expect(await readdir(path)).toEqual([]);
 });
 
+const [HOUR, REPAIRED] = [3_600_000, { earlier: [receiver] }];
+
+/** The times count from the old updater's last reading. */
 test.each([
-  ["a reboot", 300_000, 2_000, { earlier: [receiver] }],
-  ["a restart of the updater alone", 5_000, 60_000, { skips: [{ id: "file_log", save: kept }] }],
-  ["an hour without an updater", 3_600_000, 2_000, {}],
-])("what the positions mean after %s", (_, laterMs, uptimeMs, expected) => {
-  expect(resumeFrom(left, left.readMs + laterMs, uptimeMs)).toEqual(expected);
+  ["a reboot", false, { now: 300_000, boot: 290_000, start: 298_000 }, REPAIRED],
+  ["a night without power", true, { now: 9 * HOUR + 9_000, boot: 9 * HOUR, start: 9 * HOUR + 5_000 }, REPAIRED],
+  [
+    "a restart of the updater",
+    false,
+    { now: 5_000, boot: -HOUR, start: -HOUR },
+    { skips: [{ id: "file_log", save: kept }] },
+  ],
+  ["an hour without an updater", false, { now: HOUR, boot: -HOUR, start: HOUR }, {}],
+  ["an hour without an updater, and a reboot", false, { now: HOUR + 9_000, boot: HOUR, start: HOUR }, {}],
+  ["a reboot, and an hour without an updater", true, { now: HOUR, boot: 9_000, start: HOUR }, {}],
+])("what the positions mean after %s", (_, isShutdown, { now, boot, start }, expected) => {
+  const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start };
+  expect(resumeFrom({ ...left, isShutdown }, times)).toEqual(expected);
 });

@@ -6,8 +6,8 @@ import type { Receiver, Skip } from "./skipped-lines.ts";
 
 /** `isRewinding`: the lines since its kept save have yet to be repeated. */
 export type LastReceiver = Receiver & { isRewinding: boolean };
-/** `readMs`: the wall-clock time of the last reading. */
-export type LastPositions = { readMs: number; receivers: LastReceiver[] };
+/** `readMs`: the wall-clock time of the last reading. `isShutdown`: the system was shutting down. */
+export type LastPositions = { readMs: number; isShutdown: boolean; receivers: LastReceiver[] };
 
 const STATE_FILE = "positions.json";
 /** The collector may have kept running without an updater, and all lines since would be repeated. */
@@ -15,6 +15,7 @@ const USABLE_MS = 900_000;
 
 const Stored = z.object({
   readMs: z.number(),
+  isShutdown: z.boolean(),
   receivers: z.array(
     z.object({
       reader: z.object({ id: z.string(), selection: z.string() }),
@@ -28,7 +29,7 @@ const Stored = z.object({
   ),
 });
 
-export async function leavePositions(folder: StateFolder, { readMs, receivers }: LastPositions): Promise<void> {
+export async function leavePositions(folder: StateFolder, { receivers, ...left }: LastPositions): Promise<void> {
   const safe = receivers.flatMap(({ reader, file, isRewinding, positions: { kept, taken, archives, needsPin } }) => {
     const save = { bytes: Buffer.from(kept.bytes).toString("base64"), savedMs: kept.savedMs, taken: kept.taken };
     const { id, selection } = reader;
@@ -37,7 +38,7 @@ export async function leavePositions(folder: StateFolder, { readMs, receivers }:
       : [];
   });
   if (safe.length === 0) return;
-  await writeState(folder, STATE_FILE, { readMs, receivers: safe } satisfies z.input<typeof Stored>);
+  await writeState(folder, STATE_FILE, { ...left, receivers: safe } satisfies z.input<typeof Stored>);
 }
 
 /** Removes the file, because this updater will know newer positions. */
@@ -45,9 +46,9 @@ export async function takePositions(folder: StateFolder): Promise<LastPositions 
   const read = await readState(folder, STATE_FILE, Stored);
   if (read.state !== "ok") return undefined;
   await folder.files.remove(join(folder.folder, STATE_FILE));
-  const { readMs, receivers } = read.value;
+  const { receivers, ...left } = read.value;
   return {
-    readMs,
+    ...left,
     receivers: receivers.map(({ kept: stored, taken, archives, needsPin, ...it }) => {
       const kept = { ...stored, bytes: Buffer.from(stored.bytes, "base64"), isSafe: true } as const;
       return { ...it, positions: { latest: kept, kept, taken, archives: new Map(archives), needsPin } };
@@ -58,10 +59,13 @@ export async function takePositions(folder: StateFolder): Promise<LastPositions 
 /** `earlier`: the receivers of a collector that has ended since. `skips`: those that the same collector must repeat. */
 export function resumeFrom(
   left: LastPositions | undefined,
-  nowMs: number,
-  uptimeMs: number,
+  { nowMs, bootMs, uptimeMs }: { nowMs: number; bootMs: number; uptimeMs: number },
 ): { earlier?: Receiver[]; skips?: Skip[] } {
-  if (left === undefined || Math.abs(nowMs - left.readMs) > USABLE_MS) return {};
+  if (left === undefined) return {};
+  const isReboot = bootMs > left.readMs;
+  // No collector runs while the machine is off.
+  const aloneSinceMs = isReboot && left.isShutdown ? bootMs : left.readMs;
+  if (Math.abs(nowMs - aloneSinceMs) > USABLE_MS) return {};
   if (nowMs - uptimeMs >= left.readMs) return { earlier: left.receivers };
   const rewinding = left.receivers.filter((it) => it.isRewinding);
   return {

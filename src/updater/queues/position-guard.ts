@@ -1,5 +1,6 @@
 /** Pins the file receivers' positions when `src/domain/updater/log-positions.ts` says so. It needs no server. Linux only. */
 import { once } from "node:events";
+import { uptime } from "node:os";
 import { followLineQueues, progressOfReader, type LineQueue } from "../../domain/data-flow/line-queues.ts";
 import { isSameRun, type TimedReading } from "../../domain/data-flow/meter.ts";
 import { isLong } from "../../domain/data-flow/queue.ts";
@@ -17,6 +18,7 @@ import type { StateFolder } from "../disk/state-file.ts";
 import type { CollectorWatch } from "../host/collector-watch.ts";
 import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
+import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
 import { leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
 import { areInPlace, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
@@ -38,7 +40,8 @@ import { SkippedLines, type Receiver } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
 
 export type PositionDeps = ShellDeps &
-  RewindDeps & {
+  RewindDeps &
+  ShutdownProbe & {
     folder: StateFolder;
     watch: CollectorWatch;
     readCounters: () => Promise<TimedReading | undefined>;
@@ -104,7 +107,8 @@ export class PositionGuard {
     await this.checking;
     const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
     const readMs = this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs);
-    await leavePositions(this.deps.folder, { readMs, receivers }).catch(this.warn);
+    const isShutdown = receivers.length > 0 && (await this.deps.isShuttingDown?.()) === true;
+    await leavePositions(this.deps.folder, { readMs, isShutdown, receivers }).catch(this.warn);
     await this.rewinds.stop();
   }
 
@@ -199,7 +203,8 @@ export class PositionGuard {
     // Start times cannot tell quick restarts apart, and a reload keeps the process.
     const isNewRun = last?.run !== run || !isSameRun(last.reading, reading);
     const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
-    const { earlier, skips = [] } = resumeFrom(this.left, this.nowMs(), reading.uptimeMs);
+    const times = { nowMs: this.nowMs(), bootMs: this.nowMs() - uptime() * 1_000, uptimeMs: reading.uptimeMs };
+    const { earlier, skips = [] } = resumeFrom(this.left, times);
     const known: readonly Known[] = earlier ?? (isStale ? [] : this.followed);
     this.left = undefined;
     // A queue that is nearly full has still taken every line.

@@ -23,6 +23,7 @@ export type GuardDeps = SenderDeps & {
   savedConfig: string;
   watch: CollectorWatch;
   readCounters: PositionDeps["readCounters"];
+  isShuttingDown: PositionDeps["isShuttingDown"];
   /** Whether the supervisor applies a configuration with SIGHUP, so that closed ports do not mean a stop. */
   reloads: () => Promise<boolean>;
 };
