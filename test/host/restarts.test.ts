@@ -16,13 +16,16 @@ describe.skipIf(cannotBoot).concurrent("the starter", () => {
   it("is killed early if its stop waits for a silent backend, and loses nothing", async (test) => {
     const { host, changes } = await starterHost(test, "silent");
     const senders = startSenders(test, host, 200);
-    const kills = async () => (await host.run("journalctl -u myriarch-updater")).split("killed a stopping").length - 1;
     await delivers(host);
 
     await setBackend(host, "silent");
     await changes["configuration change"]();
     await changes.upgrade();
-    test.expect(await kills()).toBe(2);
+    const journal = await host.journal("myriarch-updater");
+    const count = (message: string) => journal.split(message).length - 1;
+    test.expect(count("killed a stopping")).toBeGreaterThanOrEqual(2);
+    // The senders compress a file during the first stop. If the upgrade is slow, a second restart comes before it.
+    test.expect(count("killed a stopping")).toBeLessThanOrEqual(2 + count("requesting a restart"));
 
     const sent = await senders.stop();
     await setBackend(host, "up");
