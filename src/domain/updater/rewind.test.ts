@@ -4,17 +4,20 @@ import { decideRewind, type RewindFacts } from "./rewind.ts";
 
 const save = { bytes: new Uint8Array(), savedMs: 0, taken: -100, isSafe: true } as const;
 
-test.each<[string, Partial<RewindFacts> & { tries?: number }, string]>([
+test.each<[string, Partial<RewindFacts> & { tries?: number; isReported?: boolean }, string]>([
   ["while a new configuration may be reverted", { nowMs: 29_000 }, "wait"],
   ["after that", {}, "restart"],
   ["just after a refusal", { tries: 1, nowMs: 32_000 }, "wait"],
   ["a minute after a refusal", { tries: 1, nowMs: 90_000 }, "restart"],
-  ["after five minutes", { tries: 4, nowMs: 300_000 }, "abandon"],
+  ["a minute after the second refusal", { tries: 2, nowMs: 150_000 }, "wait"],
+  ["after five minutes", { tries: 3, nowMs: 300_000 }, "report"],
+  ["after its report", { tries: 3, nowMs: 390_000, isReported: true }, "restart"],
+  ["after a day", { tries: 50, nowMs: 86_400_000, isReported: true }, "abandon"],
   ["without a pin", { isPinned: false }, "abandon"],
   ["on a full disk", { hasRoom: false }, "abandon"],
   ["with data in memory", { mayRestart: false, nowMs: 0 }, "abandon"],
   ["with too many lines, counting the previous collector's", { taken: MAX_REPEATED - 99 }, "abandon"],
-])("a rewind %s", (_, { tries = 0, ...facts }, expected) => {
+])("a rewind %s", (_, { tries = 0, isReported = false, ...facts }, expected) => {
   const usual = { nowMs: 30_000, taken: 0, isPinned: true, hasRoom: true, mayRestart: true };
-  expect(decideRewind({ save, sinceMs: 0, tries }, { ...usual, ...facts }).is).toBe(expected);
+  expect(decideRewind({ save, sinceMs: 0, tries, isReported }, { ...usual, ...facts }).is).toBe(expected);
 });

@@ -5,7 +5,7 @@
 import { MAX_REPEATED, type Save } from "./log-positions.ts";
 
 /** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. */
-export type Rewind = { save: Save; sinceMs: number; tries: number };
+export type Rewind = { save: Save; sinceMs: number; tries: number; isReported: boolean };
 
 export type RewindFacts = {
   nowMs: number;
@@ -20,18 +20,22 @@ export type RewindFacts = {
 
 /** By then, the supervisor has confirmed a new configuration, or has restarted the collector to revert it. */
 const FIRST_TRY_MS = 30_000;
+/** Each refusal makes the next wait this much longer. */
 const RETRY_MS = 60_000;
 /** The server can assign a loss to its rollout only for ten minutes. */
-const GIVE_UP_MS = 300_000;
+const REPORT_MS = 300_000;
+/** Until then, any restart still repeats the lines, such as the reload of an edited variable. */
+const GIVE_UP_MS = 86_400_000;
 
-export type RewindStep = { is: "wait" | "restart" } | { is: "abandon"; reason: string };
+export type RewindStep = { is: "wait" | "restart" | "report" } | { is: "abandon"; reason: string };
 
-export function decideRewind({ save, sinceMs, tries }: Rewind, facts: RewindFacts): RewindStep {
+export function decideRewind({ save, sinceMs, tries, isReported }: Rewind, facts: RewindFacts): RewindStep {
   const waitedMs = facts.nowMs - sinceMs;
   if (!facts.isPinned) return { is: "abandon", reason: "the earlier positions cannot be pinned" };
   if (!facts.mayRestart) return { is: "abandon", reason: "the collector may hold other data in memory" };
   if (!facts.hasRoom) return { is: "abandon", reason: "the storage's disk is full" };
   if (facts.taken - save.taken > MAX_REPEATED) return { is: "abandon", reason: "too many lines would be repeated" };
   if (waitedMs >= GIVE_UP_MS) return { is: "abandon", reason: "the supervisor could not be restarted" };
-  return { is: waitedMs >= FIRST_TRY_MS + tries * RETRY_MS ? "restart" : "wait" };
+  if (waitedMs >= REPORT_MS && !isReported) return { is: "report" };
+  return { is: waitedMs >= FIRST_TRY_MS + ((tries * (tries + 1)) / 2) * RETRY_MS ? "restart" : "wait" };
 }

@@ -52,7 +52,7 @@ export class Rewinds {
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
     if (save === undefined) return this.abandon(id, "no earlier positions are known");
-    this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0 });
+    this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0, isReported: false });
   }
 
   /** The positions that the pin must follow. */
@@ -74,6 +74,7 @@ export class Rewinds {
         hasRoom: hasRoom(file),
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
+      if (step.is === "report") this.report(reader.id, rewind);
       if (step.is !== "restart" || pin === undefined) continue;
       const inPlace = (logs: OpenLogs): Promise<boolean | undefined> => this.search(() => areInPlace(logs));
       if (!(await inPlace(rewind.archives ?? pin.logs)))
@@ -87,7 +88,7 @@ export class Rewinds {
     return this.pending.has(reader.id);
   }
 
-  /** The receivers whose skipped lines have been given up since the last call. */
+  /** The receivers whose skipped lines have been given up, or have become overdue, since the last call. */
   take(): string[] {
     const ids = [...this.unreported];
     this.unreported.clear();
@@ -107,9 +108,15 @@ export class Rewinds {
       });
   }
 
-  private abandon(id: string, reason: string): void {
-    this.pending.delete(id);
+  private report(id: string, rewind: Rewind): void {
+    rewind.isReported = true;
     this.unreported.add(id);
+    this.deps.log.warn({ receiver: id }, "log lines may be missing until the collector restarts; run `myrctl reload`");
+  }
+
+  private abandon(id: string, reason: string): void {
+    if (this.pending.get(id)?.isReported !== true) this.unreported.add(id);
+    this.pending.delete(id);
     this.deps.log.warn({ receiver: id, reason }, "cannot repeat the log lines that may have been skipped");
   }
 }
