@@ -155,7 +155,12 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
   });
 
-  it.for(["before", "after"])("is repaired by a new updater if the old one stops %s finding it", async (when, test) => {
+  it.for([
+    ["stops", "before"],
+    ["stops", "after"],
+    ["crashes", "before"],
+    ["crashes", "after"],
+  ] as const)("is repaired by a new updater if the old one %s %s finding it", async ([how, when], test) => {
     const { host, first, resume } = await skipLines(test, "app.log.1.gz", { refusal: "not yet" });
     host.backend.isUp = true;
     if (when === "after") {
@@ -163,7 +168,7 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
       await first.findsSkip();
       await host.is("pinned");
     }
-    await first.end();
+    await (how === "stops" ? first.end() : first.crash());
     const next = host.startGuard();
     await next.restartsCollector();
     await host.delivers(2_000);
@@ -220,6 +225,21 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     first.faults.aheadMs += 300_000;
     await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
     test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
+  });
+
+  it("is still repaired by a restart that comes after its report", async (test) => {
+    const { host, first, resume } = await skipLines(test, "app.log.1.gz", { refusal: "a variable was edited" });
+    host.backend.isUp = true;
+    resume();
+    await first.findsSkip();
+    first.faults.aheadMs += 300_000;
+    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
+    await host.drains();
+    await first.check();
+    await host.is("pinned");
+    await host.restart();
+    await host.delivers(2_000);
+    await host.is("plain");
   });
 
   it("is reported by an updater that knows no earlier positions", async (test) => {

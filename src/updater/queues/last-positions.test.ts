@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { systemFiles } from "../disk/files.ts";
-import { leavePositions, resumeFrom, takePositions, type LastReceiver } from "./last-positions.ts";
+import { createRenewal, leavePositions, resumeFrom, takePositions, type LastReceiver } from "./last-positions.ts";
 
 const kept = { bytes: Buffer.from([0, 255, 1]), savedMs: 5, taken: 7, isSafe: true } as const;
 const archives = new Map([["1 /a.gz", { sinceMs: 1, seenMs: 2 }]]);
@@ -15,15 +15,33 @@ const receiver: LastReceiver = {
 };
 const left = { readMs: 1_000_000, isShutdown: true, receivers: [receiver] };
 
-test("the next updater gets only safe positions, and only once", async () => {
+async function stateFolder() {
   const path = await mkdtemp(join(tmpdir(), "myriarch-positions-"));
   onTestFinished(() => rm(path, { recursive: true }));
-  const folder = { folder: path, files: systemFiles, log: console };
+  return { folder: path, files: systemFiles, log: console };
+}
+
+test("the next updater gets only safe positions, and only once", async () => {
+  const folder = await stateFolder();
   const { isSafe: _, ...unsafe } = kept;
   const other = { ...receiver, positions: { ...receiver.positions, kept: unsafe } };
   await leavePositions(folder, { ...left, receivers: [other, receiver] });
   expect(await takePositions(folder)).toEqual(left);
-  expect(await readdir(path)).toEqual([]);
+  expect(await readdir(folder.folder)).toEqual([]);
+});
+
+test.each([
+  ["a minute later", 60_000, "a", true, false],
+  ["five minutes later", 300_000, "a", true, true],
+  ["for a new collector", 2_000, "b", true, true],
+  ["when a rewind has ended", 2_000, "a", false, true],
+])("whether a running updater renews the positions %s", async (_, laterMs, run, isRewinding, isRenewed) => {
+  const folder = await stateFolder();
+  const renew = createRenewal(folder);
+  const later = { ...left, readMs: left.readMs + laterMs, receivers: [{ ...receiver, isRewinding }] };
+  await renew(left, "a");
+  await renew(later, run);
+  expect(await takePositions(folder)).toEqual(isRenewed ? later : left);
 });
 
 const [HOUR, REPAIRED] = [3_600_000, { earlier: [receiver] }];

@@ -1,4 +1,4 @@
-/** Leaves the safe positions to the next updater, so that it can repeat what a reboot has skipped. */
+/** Leaves the safe positions to the next updater, so that it can repeat what was skipped while none ran. */
 import { join } from "node:path";
 import { z } from "zod";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
@@ -12,6 +12,7 @@ export type LastPositions = { readMs: number; isShutdown: boolean; receivers: La
 const STATE_FILE = "positions.json";
 /** The collector may have kept running without an updater, and all lines since would be repeated. */
 const USABLE_MS = 900_000;
+const RENEW_MS = 300_000;
 
 const Stored = z.object({
   readMs: z.number(),
@@ -28,6 +29,17 @@ const Stored = z.object({
     }),
   ),
 });
+
+/** Returns a function that leaves the positions every few minutes, and whenever their meaning changes, in case of a crash. */
+export function createRenewal(folder: StateFolder): (left: LastPositions, run: string) => Promise<void> {
+  let last = { key: "", readMs: 0 };
+  return async (left, run) => {
+    const key = JSON.stringify([run, left.receivers.map((it) => [it.positions.kept.isSafe, it.isRewinding])]);
+    if (key === last.key && Math.abs(left.readMs - last.readMs) < RENEW_MS) return;
+    last = { key, readMs: left.readMs };
+    await leavePositions(folder, left);
+  };
+}
 
 export async function leavePositions(folder: StateFolder, { receivers, ...left }: LastPositions): Promise<void> {
   const safe = receivers.flatMap(({ reader, file, isRewinding, positions: { kept, taken, archives, needsPin } }) => {

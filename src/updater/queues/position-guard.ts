@@ -20,7 +20,7 @@ import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
-import { leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
+import { createRenewal, leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
 import { areInPlace, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
@@ -66,6 +66,7 @@ export class PositionGuard {
   private readonly search: Search;
   private readonly skipped: SkippedLines;
   private readonly rewinds: Rewinds;
+  private readonly renew: ReturnType<typeof createRenewal>;
   private readMs: number;
   private last: { run: string; reading: TimedReading; refusals: LineQueue[] } | undefined;
   /** What the previous updater has left, until the first reading. */
@@ -83,6 +84,7 @@ export class PositionGuard {
     this.search = createSearch(deps.clock);
     this.skipped = new SkippedLines(createSearch(deps.clock));
     this.rewinds = new Rewinds(deps, createSearch(deps.clock));
+    this.renew = createRenewal(deps.folder);
   }
 
   /** Call before the first check. Never throws. */
@@ -105,10 +107,9 @@ export class PositionGuard {
     if (!signal.aborted) await once(signal, "abort");
     end();
     await this.checking;
-    const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
-    const readMs = this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs);
-    const isShutdown = receivers.length > 0 && (await this.deps.isShuttingDown?.()) === true;
-    await leavePositions(this.deps.folder, { readMs, isShutdown, receivers }).catch(this.warn);
+    const isShutdown = this.followed.length > 0 && (await this.deps.isShuttingDown?.()) === true;
+    if (!this.skipped.isUndecided())
+      await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown }).catch(this.warn);
     await this.rewinds.stop();
   }
 
@@ -229,6 +230,8 @@ export class PositionGuard {
     const logs: OpenLogs = this.followed.some((it) => it.positions.needsPin) ? openLogsOf(files) : new Map();
     for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
     await this.rewinds.advance(this.followed);
+    // Until a restart is cleared, the next updater needs the positions from before it.
+    if (!this.skipped.isUndecided()) await this.renew(this.lastPositions(), run).catch(this.warn);
 
     const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
     const isBusy = this.followed.some(
@@ -236,6 +239,11 @@ export class PositionGuard {
         isStalled || positions.needsPin || !positions.kept.isSafe || hasUnfinishedArchive(positions),
     );
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
+  }
+
+  private lastPositions(): LastPositions {
+    const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
+    return { readMs: this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs), isShutdown: false, receivers };
   }
 
   private unchangedSave({ link, inode }: OpenFile): Pick<Save, "bytes" | "savedMs"> | undefined {

@@ -177,6 +177,14 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
   return {
     check,
     end,
+    /** Ends the guard, and undoes what it writes at a stop. */
+    async crash() {
+      await check();
+      const path = join(host.folder, "positions.json");
+      const left = readFileSync(path);
+      await end();
+      writeFileSync(path, left);
+    },
     faults,
     warnings,
     findsSkip,
