@@ -130,12 +130,14 @@ function headlineOfGroup({ kind, cause, count, hosts }: CauseGroup): string {
 function ofHosts(it: StoppedRollout, signs: Signs, reason: string, isFailure: boolean): Cause {
   const { hosts, groups, total } = it;
   const [first] = hosts;
+  const failures = groups.filter(({ kind }) => isFailure && kind !== "takes_no_part").slice(0, 2);
+  const causes = failures.flatMap(({ says, cause }) => (says === cause ? [] : says));
   if (first !== undefined && signs.isUnreachable) {
-    const who = hosts.length === 1 ? `Host ${printableName(first.hostName)}` : "Hosts";
-    const headline = `${who} went offline ${it.failures > 0 ? "during" : "after"} the update`;
+    const [who, is] = hosts.length === 1 ? [`Host ${printableName(first.hostName)}`, "is"] : ["Hosts", "are"];
     return {
-      headline,
-      evidence: [],
+      // A host may have reported its failure long before it went offline.
+      headline: it.failures > 0 ? `${who} failed to update and ${is} offline` : `${who} went offline after the update`,
+      evidence: it.failures > 0 ? causes : [],
       ...extentOf(hosts, total),
       sinceMs: Math.min(...hosts.map((one) => one.offlineMs ?? Infinity)),
     };
@@ -153,7 +155,6 @@ function ofHosts(it: StoppedRollout, signs: Signs, reason: string, isFailure: bo
       ),
     };
   const { headline, evidence } = splitReason(reason);
-  const failures = groups.filter(({ kind }) => isFailure && kind !== "takes_no_part").slice(0, 2);
   const { threshold, no_evidence: lack } = it.control.holds;
   const isCount = threshold === undefined ? lack?.lacks === "update" : threshold.namesCause !== true;
   return {
@@ -161,7 +162,7 @@ function ofHosts(it: StoppedRollout, signs: Signs, reason: string, isFailure: bo
       failures[0] && (isCount || (isFinalState(it.control.state) && failures[0].cause in FAILURES))
         ? headlineOfGroup(failures[0])
         : headline,
-    evidence: failures.length > 0 ? failures.flatMap(({ says, cause }) => (says === cause ? [] : says)) : evidence,
+    evidence: failures.length > 0 ? causes : evidence,
     ...(first && extentOf(hosts, total)),
   };
 }
