@@ -216,6 +216,24 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
   });
 
   it.for([
+    ["renamed", false],
+    ["compressed", true],
+  ] as const)("is repaired if its file is %s before the second restart", async ([how, isReported], test) => {
+    const { host, first, resume } = await skipLines(test, "app.log");
+    await host.refuses();
+    resume();
+    await first.findsSkip();
+    await host.is("pinned");
+    if (how === "renamed") renameSync(join(host.folder, "app.log"), join(host.folder, "app.log.1"));
+    else host.compress("app.log.1.gz", lines(0, 2_000), "app.log");
+    host.backend.isUp = true;
+    await first.restartsCollector();
+    await host.delivers(2_000);
+    test.expect(first.warnings.some((it) => "files" in it)).toBe(isReported);
+    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(isReported);
+  });
+
+  it.for([
     ["the collector holds data in memory", { holdsData: true }],
     ["the supervisor is never restarted", { refusal: "the collector rejects its configuration" }],
   ] as const)("is reported once if %s", async ([, faults], test) => {

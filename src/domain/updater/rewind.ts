@@ -21,7 +21,7 @@ export type RewindFacts = {
 /** By then, the supervisor has confirmed a new configuration, or has restarted the collector to revert it. */
 const FIRST_TRY_MS = 30_000;
 /** Each refusal makes the next wait this much longer. */
-const RETRY_MS = 60_000;
+const RETRY_MS = 10_000;
 /** The server can assign a loss to its rollout only for ten minutes. */
 const REPORT_MS = 300_000;
 /** Until then, any restart still repeats the lines, such as the reload of an edited variable. */

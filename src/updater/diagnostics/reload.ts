@@ -29,7 +29,7 @@ export async function reload(values: HostValues, deps: ReloadDeps): Promise<Host
   await deps.whileIdle(async () => {
     reason = await whyUnsafe(values, deps);
     if (reason !== undefined) return;
-    log.info({}, "restarting the supervisor to reload its variables");
+    log.info({}, "restarting the supervisor");
     if (service.restartAtomically !== undefined) return await service.restartAtomically();
     try {
       await service.stop();

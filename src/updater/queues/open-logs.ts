@@ -2,7 +2,9 @@
 import { constants, readFileSync, readlinkSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { constants as zlib, gunzipSync } from "node:zlib";
+import type { FilePatterns } from "../../domain/data-flow/components.ts";
 import type { Archive } from "../../domain/updater/log-positions.ts";
+import { findFiles } from "../data-flow/find-files.ts";
 import { isReadOnlyFile, visible, type Descriptor } from "../host/ports.ts";
 
 /** `inode` is unknown before Linux 5.14. `offset`: how far the collector has read. */
@@ -27,15 +29,32 @@ export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
 export const joinLogs = (logs: readonly (readonly [string, OpenLog])[]): OpenLogs =>
   new Map(logs.toSorted(([, a], [, b]) => a.offset - b.offset));
 
+async function isInPlace({ path, inode, offset }: OpenLog): Promise<boolean> {
+  const found = await stat(path, { bigint: true }).catch(() => undefined);
+  return found !== undefined && (found.isDirectory() || (String(found.ino) === inode && found.size >= offset));
+}
+
 /** False if a file has been renamed, deleted or truncated. The next collector may then not find its lines. */
 export async function areInPlace(logs: OpenLogs): Promise<boolean> {
-  for (const { path, inode, offset } of logs.values()) {
-    const found = await stat(path, { bigint: true }).catch(() => undefined);
-    if (found?.isDirectory()) continue;
-    if (found === undefined || String(found.ino) !== inode || found.size < offset) return false;
-  }
+  for (const log of logs.values()) if (!(await isInPlace(log))) return false;
   return true;
 }
+
+/** The paths of the files that are neither in place, nor whole under another name that the receiver reads. */
+export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promise<string[]> {
+  let missing: OpenLog[] = [];
+  for (const log of logs.values()) if (!(await isInPlace(log))) missing.push(log);
+  if (missing.length === 0) return [];
+  // A new file can reuse the inode of a deleted one, as a compressed copy often does.
+  for await (const { path, stats } of findFiles(patterns)) {
+    const isSame = (it: OpenLog): boolean =>
+      it.inode === String(stats.ino) && stats.size >= it.offset && isArchive(it.path) === isArchive(path);
+    missing = missing.filter((it) => !isSame(it));
+  }
+  return missing.map((it) => it.path);
+}
+
+const isArchive = (path: string): boolean => path.endsWith(".gz");
 
 /** Enough for a gzip file's header, its first table and its first lines. */
 const HEAD_BYTES = 2_048;

@@ -221,7 +221,7 @@ export class PositionGuard {
       return { reader, file, isStalled, savesMs, positions: followPositions(before?.positions, now), pin: before?.pin };
     });
     if (isNewRun) {
-      this.skipped.noteStart(this.followed, known, reading.uptimeMs);
+      this.skipped.noteStart(this.followed, known, times);
       this.rewinds.noteStart();
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));

@@ -1,10 +1,10 @@
 /** Repeats the lines that a restart may have skipped, as `src/domain/updater/rewind.ts` decides, or else reports them. */
-import type { Positions, Save } from "../../domain/updater/log-positions.ts";
+import type { FileReader, Positions, Save } from "../../domain/updater/log-positions.ts";
 import { decideRewind, type Rewind } from "../../domain/updater/rewind.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { areInPlace, type OpenLogs } from "./open-logs.ts";
+import { findMissing, type OpenLogs } from "./open-logs.ts";
 import { hasRoom } from "./position-file.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
@@ -62,7 +62,7 @@ export class Rewinds {
   }
 
   /** Call after the pins are up to date. It does not wait for the restart, which checks the pins again. */
-  async advance(receivers: readonly (Receiver & { pin?: Pin | undefined })[]): Promise<void> {
+  async advance(receivers: readonly (Receiver & { reader: FileReader; pin?: Pin | undefined })[]): Promise<void> {
     for (const { reader, file, positions, pin, isStalled } of receivers) {
       const rewind = this.pending.get(reader.id);
       if (rewind === undefined || this.restarting !== undefined) continue;
@@ -74,13 +74,18 @@ export class Rewinds {
         hasRoom: hasRoom(file),
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
-      if (step.is === "report") this.report(reader.id, rewind);
+      if (step.is === "report")
+        this.report(reader.id, {}, "log lines may be missing until the collector restarts; run `myrctl reload`");
       if (step.is !== "restart" || pin === undefined) continue;
-      const inPlace = (logs: OpenLogs): Promise<boolean | undefined> => this.search(() => areInPlace(logs));
-      if (!(await inPlace(rewind.archives ?? pin.logs)))
-        this.abandon(reader.id, "a log file has been renamed, deleted or truncated, or cannot be checked");
+      const missingOf = (logs: OpenLogs): Promise<string[] | undefined> =>
+        this.search(() => findMissing(logs, reader.files));
       // A receiver that is behind may have unread lines in any file, which the next one must find too.
-      else if (!isStalled || (await inPlace(pin.logs))) this.requestRestart();
+      if (isStalled && (await missingOf(pin.logs))?.length !== 0) continue;
+      const missing = await missingOf(rewind.archives ?? pin.logs);
+      // The restart still repeats the other files' lines, and those in a rotated copy that the receiver reads.
+      if (missing?.length !== 0)
+        this.report(reader.id, { files: missing?.slice(0, 10) }, "a log file with skipped lines may be gone");
+      this.requestRestart();
     }
   }
 
@@ -88,7 +93,7 @@ export class Rewinds {
     return this.pending.has(reader.id);
   }
 
-  /** The receivers whose skipped lines have been given up, or have become overdue, since the last call. */
+  /** The receivers that have got a possible loss since the last call. */
   take(): string[] {
     const ids = [...this.unreported];
     this.unreported.clear();
@@ -108,15 +113,16 @@ export class Rewinds {
       });
   }
 
-  private report(id: string, rewind: Rewind): void {
-    rewind.isReported = true;
-    this.unreported.add(id);
-    this.deps.log.warn({ receiver: id }, "log lines may be missing until the collector restarts; run `myrctl reload`");
+  /** Reports a possible loss to the server, once for each skip. */
+  private report(id: string, fields: object, message: string): void {
+    const rewind = this.pending.get(id);
+    if (rewind?.isReported !== true) this.unreported.add(id);
+    if (rewind !== undefined) rewind.isReported = true;
+    this.deps.log.warn({ receiver: id, ...fields }, message);
   }
 
   private abandon(id: string, reason: string): void {
-    if (this.pending.get(id)?.isReported !== true) this.unreported.add(id);
+    this.report(id, { reason }, "cannot repeat the log lines that may have been skipped");
     this.pending.delete(id);
-    this.deps.log.warn({ receiver: id, reason }, "cannot repeat the log lines that may have been skipped");
   }
 }

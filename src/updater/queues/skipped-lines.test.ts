@@ -10,7 +10,7 @@ import { SkippedLines } from "./skipped-lines.ts";
 const kept = { bytes: Buffer.alloc(0), savedMs: 5, taken: 0, isSafe: true } as const;
 
 /** A restart of a receiver that reads in batches. `check` says whether its search ends in time. */
-function restartBeside(names: string[]) {
+function restartBeside(names: string[], startMs = Date.now() + 60_000) {
   const folder = mkdtempSync(join(tmpdir(), "myriarch-skipped-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const name of names) writeFileSync(join(folder, name), gzipSync(name));
@@ -23,7 +23,7 @@ function restartBeside(names: string[]) {
   let isInTime = false;
   const search: Search = (work) => work().then((found) => (isInTime ? found : undefined));
   const skipped = new SkippedLines(search);
-  skipped.noteStart([receiver], [receiver], 1_000);
+  skipped.noteStart([receiver], [receiver], { nowMs: startMs + 1_000, uptimeMs: 1_000 });
   const check = (uptimeMs: number, outcome: "ends" | "is late") => {
     isInTime = outcome === "ends";
     return skipped.find(() => ({ taken: 0, queue: "open" }), new Map(), uptimeMs);
@@ -36,6 +36,11 @@ test("a search that outlasts several checks still finds the interrupted archive"
   expect([await check(1_000, "is late"), await check(9_000, "is late")]).toEqual([[], []]);
   const [skip] = await check(11_000, "ends");
   expect([...(skip?.archives?.values() ?? [])]).toMatchObject([{ path: join(folder, "a.log.1.gz") }]);
+});
+
+test("an archive that is younger than the new collector was not interrupted", async () => {
+  const { check } = restartBeside(["a.log", "a.log.1.gz"], Date.now() - 3_000);
+  expect(await check(4_000, "ends")).toEqual([]);
 });
 
 test("a late search that finds no archive clears the restart", async () => {

@@ -54,8 +54,12 @@ export class SkippedLines {
     this.search = search;
   }
 
-  /** Call before the new collector's positions are pinned. */
-  noteStart(now: readonly (Receiver & { reader: FileReader })[], earlier: readonly Receiver[], uptimeMs: number): void {
+  /** Call before the new collector's positions are pinned. `nowMs`: a wall-clock time after its uptime was read. */
+  noteStart(
+    now: readonly (Receiver & { reader: FileReader })[],
+    earlier: readonly Receiver[],
+    { nowMs, uptimeMs }: { nowMs: number; uptimeMs: number },
+  ): void {
     // A collector that ran too briefly to clear a restart has already saved what that skipped.
     const undecided = this.suspects;
     this.suspects = now.flatMap(({ reader: { id }, file }) => {
@@ -72,7 +76,7 @@ export class SkippedLines {
     };
     this.stop = {
       ...stop,
-      closedMs: Math.max(...earlier.map((it) => it.closedMs ?? Infinity)),
+      closedMs: Math.min(nowMs - uptimeMs, Math.max(...earlier.map((it) => it.closedMs ?? Infinity))),
       readsSameFiles: stop.readsSameFiles && selectionOf(now) === selectionOf(earlier),
     };
   }
