@@ -215,22 +215,44 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await host.delivers(2_000);
   });
 
-  it.for([
-    ["renamed", false],
-    ["compressed", true],
-  ] as const)("is repaired if its file is %s before the second restart", async ([how, isReported], test) => {
+  async function awaitsSecondRestart(test: TestContext) {
     const { host, first, resume } = await skipLines(test, "app.log");
     await host.refuses();
     resume();
     await first.findsSkip();
     await host.is("pinned");
-    if (how === "renamed") renameSync(join(host.folder, "app.log"), join(host.folder, "app.log.1"));
-    else host.compress("app.log.1.gz", lines(0, 2_000), "app.log");
+    return { host, first };
+  }
+
+  it("is repaired if its file is rotated before the second restart", async (test) => {
+    const { host, first } = await awaitsSecondRestart(test);
+    renameSync(join(host.folder, "app.log"), join(host.folder, "app.log.1"));
     host.backend.isUp = true;
     await first.restartsCollector();
     await host.delivers(2_000);
-    test.expect(first.warnings.some((it) => "files" in it)).toBe(isReported);
-    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(isReported);
+    test.expect(await first.reportsSkipped()).toBe(false);
+  });
+
+  it("is reported, and then repaired, if its file is compressed before the second restart", async (test) => {
+    const { host, first } = await awaitsSecondRestart(test);
+    host.compress("app.log.1.gz", lines(0, 2_000), "app.log");
+    first.faults.aheadMs += 30_000;
+    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
+    test.expect(first.restarts()).toBe(0);
+    host.backend.isUp = true;
+    await host.delivers(2_000);
+  });
+
+  it("lets the collector finish a file that the next one would not find", async (test) => {
+    const { host, first } = await awaitsSecondRestart(test);
+    host.write(2_000, 9_000);
+    renameSync(join(host.folder, "app.log"), join(host.folder, "app.log.old"));
+    first.faults.aheadMs += 30_000;
+    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
+    host.backend.isUp = true;
+    await test.expect.poll(first.restarts, PATIENT).toBe(1);
+    const later = () => new Set(host.backend.lines.filter((it) => Number(it.slice(1, -1)) >= 2_000)).size;
+    await test.expect.poll(later, PATIENT).toBe(7_000);
   });
 
   it.for([

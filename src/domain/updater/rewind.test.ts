@@ -4,20 +4,22 @@ import { decideRewind, type RewindFacts } from "./rewind.ts";
 
 const save = { bytes: new Uint8Array(), savedMs: 0, taken: -100, isSafe: true } as const;
 
-test.each<[string, Partial<RewindFacts> & { tries?: number; isReported?: boolean }, string]>([
+test.each<[string, Partial<RewindFacts> & { tries?: number; reportedMs?: number }, string]>([
   ["while a new configuration may be reverted", { nowMs: 29_000 }, "wait"],
   ["after that", {}, "restart"],
   ["just after a refusal", { tries: 1, nowMs: 32_000 }, "wait"],
   ["ten seconds after a refusal", { tries: 1, nowMs: 40_000 }, "restart"],
   ["ten seconds after the second refusal", { tries: 2, nowMs: 50_000 }, "wait"],
   ["after five minutes", { tries: 3, nowMs: 300_000 }, "report"],
-  ["after its report", { tries: 3, nowMs: 390_000, isReported: true }, "restart"],
-  ["after a day", { tries: 50, nowMs: 86_400_000, isReported: true }, "abandon"],
+  ["after its report", { tries: 3, nowMs: 390_000, reportedMs: 300_000 }, "restart"],
+  ["before its report is sent", { nowMs: 60_000, reportedMs: 30_000, isUnreported: true }, "wait"],
+  ["without a server to report to", { nowMs: 120_000, reportedMs: 30_000, isUnreported: true }, "restart"],
+  ["after a day", { tries: 50, nowMs: 86_400_000, reportedMs: 300_000 }, "abandon"],
   ["without a pin", { isPinned: false }, "abandon"],
   ["on a full disk", { hasRoom: false }, "abandon"],
   ["with data in memory", { mayRestart: false, nowMs: 0 }, "abandon"],
   ["with too many lines, counting the previous collector's", { taken: MAX_REPEATED - 99 }, "abandon"],
-])("a rewind %s", (_, { tries = 0, isReported = false, ...facts }, expected) => {
-  const usual = { nowMs: 30_000, taken: 0, isPinned: true, hasRoom: true, mayRestart: true };
-  expect(decideRewind({ save, sinceMs: 0, tries, isReported }, { ...usual, ...facts }).is).toBe(expected);
+])("a rewind %s", (_, { tries = 0, reportedMs, ...facts }, expected) => {
+  const usual = { nowMs: 30_000, taken: 0, isPinned: true, hasRoom: true, mayRestart: true, isUnreported: false };
+  expect(decideRewind({ save, sinceMs: 0, tries, reportedMs }, { ...usual, ...facts }).is).toBe(expected);
 });

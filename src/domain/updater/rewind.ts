@@ -4,8 +4,8 @@
  */
 import { MAX_REPEATED, type Save } from "./log-positions.ts";
 
-/** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. */
-export type Rewind = { save: Save; sinceMs: number; tries: number; isReported: boolean };
+/** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. `reportedMs`: when a loss became possible. */
+export type Rewind = { save: Save; sinceMs: number; tries: number; reportedMs?: number | undefined };
 
 export type RewindFacts = {
   nowMs: number;
@@ -16,6 +16,8 @@ export type RewindFacts = {
   hasRoom: boolean;
   /** The collector holds no other data that a restart would lose. */
   mayRestart: boolean;
+  /** A possible loss waits for the next report to the server. */
+  isUnreported: boolean;
 };
 
 /** By then, the supervisor has confirmed a new configuration, or has restarted the collector to revert it. */
@@ -24,18 +26,21 @@ const FIRST_TRY_MS = 30_000;
 const RETRY_MS = 10_000;
 /** The server can assign a loss to its rollout only for ten minutes. */
 const REPORT_MS = 300_000;
+/** The server assigns a loss to the latest restart, so the report must come first. A connected updater is faster. */
+const AWAIT_REPORT_MS = 90_000;
 /** Until then, any restart still repeats the lines, such as the reload of an edited variable. */
 const GIVE_UP_MS = 86_400_000;
 
 export type RewindStep = { is: "wait" | "restart" | "report" } | { is: "abandon"; reason: string };
 
-export function decideRewind({ save, sinceMs, tries, isReported }: Rewind, facts: RewindFacts): RewindStep {
+export function decideRewind({ save, sinceMs, tries, reportedMs }: Rewind, facts: RewindFacts): RewindStep {
   const waitedMs = facts.nowMs - sinceMs;
   if (!facts.isPinned) return { is: "abandon", reason: "the earlier positions cannot be pinned" };
   if (!facts.mayRestart) return { is: "abandon", reason: "the collector may hold other data in memory" };
   if (!facts.hasRoom) return { is: "abandon", reason: "the storage's disk is full" };
   if (facts.taken - save.taken > MAX_REPEATED) return { is: "abandon", reason: "too many lines would be repeated" };
   if (waitedMs >= GIVE_UP_MS) return { is: "abandon", reason: "the supervisor could not be restarted" };
-  if (waitedMs >= REPORT_MS && !isReported) return { is: "report" };
+  if (waitedMs >= REPORT_MS && reportedMs === undefined) return { is: "report" };
+  if (facts.isUnreported && facts.nowMs - (reportedMs ?? sinceMs) < AWAIT_REPORT_MS) return { is: "wait" };
   return { is: waitedMs >= FIRST_TRY_MS + ((tries * (tries + 1)) / 2) * RETRY_MS ? "restart" : "wait" };
 }

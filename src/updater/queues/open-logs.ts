@@ -40,8 +40,8 @@ export async function areInPlace(logs: OpenLogs): Promise<boolean> {
   return true;
 }
 
-/** The paths of the files that are neither in place, nor whole under another name that the receiver reads. */
-export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promise<string[]> {
+/** The files that are neither in place, nor whole under another name that the receiver reads. */
+export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promise<OpenLog[]> {
   let missing: OpenLog[] = [];
   for (const log of logs.values()) if (!(await isInPlace(log))) missing.push(log);
   if (missing.length === 0) return [];
@@ -51,7 +51,7 @@ export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promi
       it.inode === String(stats.ino) && stats.size >= it.offset && isArchive(it.path) === isArchive(path);
     missing = missing.filter((it) => !isSame(it));
   }
-  return missing.map((it) => it.path);
+  return missing;
 }
 
 const isArchive = (path: string): boolean => path.endsWith(".gz");

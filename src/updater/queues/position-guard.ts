@@ -35,7 +35,7 @@ import {
   unpin,
   type OpenFile,
 } from "./position-file.ts";
-import { Rewinds, type Pin, type Restart, type RewindDeps } from "./rewinds.ts";
+import { Rewinds, type Pin, type Pinned, type Restart, type RewindDeps } from "./rewinds.ts";
 import { SkippedLines, type Receiver } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
 
@@ -47,7 +47,7 @@ export type PositionDeps = ShellDeps &
     readCounters: () => Promise<TimedReading | undefined>;
   };
 type Known = Receiver & { pin?: Pin | undefined };
-type Followed = Known & { reader: FileReader; isStalled: boolean };
+type Followed = Pinned & { isStalled: boolean };
 
 const REST_MS = 30_000;
 const BUSY_MS = 2_000;
@@ -218,7 +218,8 @@ export class PositionGuard {
       const isStalled = atMs - save.savedMs >= reader.stallMs;
       const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled };
       const savesMs = (!isNewRun && before?.savesMs) || [];
-      return { reader, file, isStalled, savesMs, positions: followPositions(before?.positions, now), pin: before?.pin };
+      const [positions, isBehind] = [followPositions(before?.positions, now), isStalled || now.queue !== "open"];
+      return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };
     });
     if (isNewRun) {
       this.skipped.noteStart(this.followed, known, times);
@@ -229,7 +230,7 @@ export class PositionGuard {
     for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
     const logs: OpenLogs = this.followed.some((it) => it.positions.needsPin) ? openLogsOf(files) : new Map();
     for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
-    await this.rewinds.advance(this.followed);
+    await this.rewinds.advance(this.followed, logs);
     // Until a restart is cleared, the next updater needs the positions from before it.
     if (!this.skipped.isUndecided()) await this.renew(this.lastPositions(), run).catch(this.warn);
 

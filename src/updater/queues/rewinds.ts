@@ -4,7 +4,7 @@ import { decideRewind, type Rewind } from "../../domain/updater/rewind.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, type OpenLogs } from "./open-logs.ts";
+import { findMissing, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { hasRoom } from "./position-file.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
@@ -18,12 +18,18 @@ export type RewindDeps = {
 export type Restart = () => Promise<string | undefined>;
 /** `logs`: the files that the collector has had open since the pin. */
 export type Pin = { save: Save; logs: OpenLogs };
+/** `isBehind`: it is stalled, or its queue has no room. */
+export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
+type Pending = Rewind & Pick<Skip, "archives">;
+
+const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload`";
+const BEHIND = "log lines may be missing until the collector has read a rotated file, and is then restarted";
 
 export class Rewinds {
   private readonly deps: RewindDeps;
   private readonly search: Search;
   /** By the receiver's ID. */
-  private readonly pending = new Map<string, Rewind & Pick<Skip, "archives">>();
+  private readonly pending = new Map<string, Pending>();
   private readonly unreported = new Set<string>();
   private restart: Restart | undefined;
   private restarting: Promise<void> | undefined;
@@ -52,7 +58,7 @@ export class Rewinds {
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
     if (save === undefined) return this.abandon(id, "no earlier positions are known");
-    this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0, isReported: false });
+    this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0 });
   }
 
   /** The positions that the pin must follow. */
@@ -61,9 +67,13 @@ export class Rewinds {
     return rewind === undefined ? positions : { ...positions, kept: rewind.save, needsPin: true };
   }
 
-  /** Call after the pins are up to date. It does not wait for the restart, which checks the pins again. */
-  async advance(receivers: readonly (Receiver & { reader: FileReader; pin?: Pin | undefined })[]): Promise<void> {
-    for (const { reader, file, positions, pin, isStalled } of receivers) {
+  /**
+   * Call after the pins are up to date. It does not wait for the restart, which checks the pins again. `open`: the files
+   * that the collector has open now.
+   */
+  async advance(receivers: readonly Pinned[], open: OpenLogs): Promise<void> {
+    for (const it of receivers) {
+      const { reader, file, positions, pin } = it;
       const rewind = this.pending.get(reader.id);
       if (rewind === undefined || this.restarting !== undefined) continue;
       const step = decideRewind(rewind, {
@@ -72,21 +82,28 @@ export class Rewinds {
         taken: positions.taken,
         isPinned: pin !== undefined,
         hasRoom: hasRoom(file),
+        isUnreported: this.unreported.has(reader.id),
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
-      if (step.is === "report")
-        this.report(reader.id, {}, "log lines may be missing until the collector restarts; run `myrctl reload`");
-      if (step.is !== "restart" || pin === undefined) continue;
-      const missingOf = (logs: OpenLogs): Promise<string[] | undefined> =>
-        this.search(() => findMissing(logs, reader.files));
-      // A receiver that is behind may have unread lines in any file, which the next one must find too.
-      if (isStalled && (await missingOf(pin.logs))?.length !== 0) continue;
-      const missing = await missingOf(rewind.archives ?? pin.logs);
-      // The restart still repeats the other files' lines, and those in a rotated copy that the receiver reads.
-      if (missing?.length !== 0)
-        this.report(reader.id, { files: missing?.slice(0, 10) }, "a log file with skipped lines may be gone");
-      this.requestRestart();
+      if (step.is === "report") this.report(reader.id, {}, rewind.tries > 0 ? REFUSED : BEHIND);
+      if (step.is === "restart" && (await this.isReady(it, rewind, open))) this.requestRestart();
     }
+  }
+
+  /** A missing file does not cancel the restart, which still repeats the other files and rotated copies. */
+  private async isReady({ reader, pin, isBehind }: Pinned, rewind: Pending, open: OpenLogs): Promise<boolean> {
+    const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
+      this.search(() => findMissing(logs, reader.files));
+    const missing = await missingOf(pin?.logs);
+    const skipped = rewind.archives === undefined ? missing : await missingOf(rewind.archives);
+    if (skipped?.length !== 0 && rewind.reportedMs === undefined) {
+      const files = skipped?.slice(0, 10).map((it) => it.path);
+      this.report(reader.id, { files }, "a log file with skipped lines may be gone");
+      return false;
+    }
+    // Only this collector can still read the rest of a missing file.
+    const inodes = new Set([...open.values()].map((it) => it.inode));
+    return missing?.length === 0 || (!isBehind && !missing?.some((it) => inodes.has(it.inode)));
   }
 
   has({ reader }: Receiver): boolean {
@@ -116,8 +133,8 @@ export class Rewinds {
   /** Reports a possible loss to the server, once for each skip. */
   private report(id: string, fields: object, message: string): void {
     const rewind = this.pending.get(id);
-    if (rewind?.isReported !== true) this.unreported.add(id);
-    if (rewind !== undefined) rewind.isReported = true;
+    if (rewind?.reportedMs === undefined) this.unreported.add(id);
+    if (rewind !== undefined) rewind.reportedMs ??= this.deps.clock.monotonicMs();
     this.deps.log.warn({ receiver: id, ...fields }, message);
   }
 
