@@ -1,7 +1,7 @@
 /** Finds the gzip files that a restart may have interrupted. */
 import { mayBeInterrupted, type FileReader, type Interruption } from "../../domain/updater/log-positions.ts";
 import { findFiles } from "../data-flow/find-files.ts";
-import { readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { isArchive, logIdOf, readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
 
 /** The gzip files of receivers that read in batches, and so keep only some files open. */
 export async function listBatchedArchives(readers: readonly FileReader[]): Promise<OpenLogs> {
@@ -11,7 +11,7 @@ export async function listBatchedArchives(readers: readonly FileReader[]): Promi
     for await (const { path, stats } of findFiles(files)) inodes.set(path, String(stats.ino));
     if (inodes.size <= files.batchFiles) continue;
     for (const [path, inode] of inodes)
-      if (path.endsWith(".gz")) archives.set(`${inode} ${path}`, { path, inode, offset: 0 });
+      if (isArchive(path)) archives.set(logIdOf({ inode, path }), { path, inode, offset: 0 });
   }
   return archives;
 }

@@ -13,6 +13,9 @@ export type OpenLog = { path: string; inode: string | undefined; offset: number 
 export type OpenLogs = ReadonlyMap<string, OpenLog>;
 
 /** A file gets another ID when it is renamed or deleted. */
+export const logIdOf = ({ inode, path }: Pick<OpenLog, "inode" | "path">): string => `${inode} ${path}`;
+export const isArchive = (path: string): boolean => path.endsWith(".gz");
+
 export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
   const logs = descriptors.filter(isReadOnlyFile).flatMap(({ link, path }): [string, OpenLog][] => {
     const info = visible(() => readFileSync(link.replace("/fd/", "/fdinfo/"), "latin1"), "");
@@ -20,7 +23,7 @@ export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
     const [offset, inode] = [field("pos"), field("ino")];
     // The collector reuses its descriptors several times a second.
     if (offset === undefined || visible(() => readlinkSync(link), "") !== path) return [];
-    return [[`${inode} ${path}`, { path, inode, offset: Number(offset) }]];
+    return [[logIdOf({ inode, path }), { path, inode, offset: Number(offset) }]];
   });
   return joinLogs(logs);
 }
@@ -53,8 +56,6 @@ export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promi
   }
   return missing;
 }
-
-const isArchive = (path: string): boolean => path.endsWith(".gz");
 
 /** Enough for a gzip file's header, its first table and its first lines. */
 const HEAD_BYTES = 2_048;

@@ -21,7 +21,7 @@ import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
 import { createRenewal, leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
-import { areInPlace, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
+import { areInPlace, isArchive, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
   findOpen,
@@ -183,7 +183,7 @@ export class PositionGuard {
     if (run === undefined) return undefined;
     if (this.owner?.run !== run) this.owner = { run, uid: (await this.deps.launch()).uid ?? process.getuid?.() ?? 0 };
     const [files, { uid }] = [descriptorsOf(Number.parseInt(run)), this.owner];
-    const gzipped = openLogsOf(files.filter(({ path }) => path.endsWith(".gz")));
+    const gzipped = openLogsOf(files.filter(({ path }) => isArchive(path)));
     const found = this.readers.map((reader) => ({ reader, file: findOpen(files, reader.file) }));
     this.open = found.flatMap(({ file }) => file ?? []);
     const saves = found.flatMap(({ reader, file }) => {
