@@ -22,8 +22,8 @@ export type Pin = { save: Save; logs: OpenLogs };
 export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
 type Pending = Rewind & Pick<Skip, "archives">;
 
-const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload`";
-const BEHIND = "log lines may be missing until the collector has read a rotated file, and is then restarted";
+const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
+const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
 
 export class Rewinds {
   private readonly deps: RewindDeps;
