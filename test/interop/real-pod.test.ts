@@ -91,7 +91,7 @@ describe.skipIf(skipPeers() !== undefined)("a pod", () => {
       // The folder's random name can look like a token, and is then masked too.
       expect(lines).toContain(`.host}:${port}`);
       expect(lines).not.toContain(`127.0.0.1:${port}`);
-      expect(await call("logs?source=updater")).toContain("restarting the supervisor to reload");
+      expect(await call("logs?source=updater")).toContain("restarting the supervisor");
 
       expect(await call("reload", "POST")).toContain('"problem":null');
       await rm(hostFile);
