@@ -267,7 +267,7 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
   });
 
-  it("is still repaired by a restart that comes after its report", async (test) => {
+  async function awaitsReload(test: TestContext) {
     const { host, first, resume } = await skipLines(test, "app.log.1.gz", { refusal: "a variable was edited" });
     host.backend.isUp = true;
     resume();
@@ -277,9 +277,38 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await host.drains();
     await first.check();
     await host.is("pinned");
+    test.expect(await first.reportsRepeated()).toBe(false);
+    return { host, first };
+  }
+
+  it("is still repaired by a restart that comes after its report, which is then withdrawn", async (test) => {
+    const { host, first } = await awaitsReload(test);
     await host.restart();
     await host.delivers(2_000);
     await host.is("plain");
+    await test.expect.poll(first.reportsRepeated, PATIENT).toBe(true);
+  });
+
+  it("stays reported if its file is deleted before that restart", async (test) => {
+    const { host, first } = await awaitsReload(test);
+    rmSync(join(host.folder, "app.log.1.gz"));
+    await host.restart();
+    await host.is("plain");
+    await first.seesSafeSave();
+    test.expect(await first.reportsRepeated()).toBe(false);
+  });
+
+  it("is reported by an updater that returns after an hour", async (test) => {
+    const { host, first } = await skipLines(test, "app.log.1.gz");
+    await first.end();
+    host.backend.isUp = true;
+    await host.drains();
+    const path = join(host.folder, "positions.json");
+    const left = JSON.parse(readFileSync(path, "utf8"));
+    writeFileSync(path, JSON.stringify({ ...left, readMs: left.readMs - 3_600_000 }));
+    const next = host.startGuard();
+    await test.expect.poll(next.reportsSkipped, PATIENT).toBe(true);
+    test.expect(next.restarts()).toBe(0);
   });
 
   it("is reported by an updater that knows no earlier positions", async (test) => {

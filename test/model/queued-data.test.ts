@@ -2,9 +2,12 @@
 import { beforeEach, expect, test } from "vitest";
 import { useDatabase, type Database } from "./support/database.ts";
 import { helpersOf, must, REST } from "./support/examples.ts";
+import type { Host } from "./support/hosts.ts";
 import { World } from "./support/world.ts";
 import { showRolloutLoss } from "../../src/api/views/show-queue-loss.ts";
 import { findStalled, showStall } from "../../src/api/views/show-stall.ts";
+import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
+import { readHostLosses } from "../../src/store/data-flow/queue-losses.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 
 let database: Database;
@@ -54,13 +57,38 @@ test("the wait ends after 30 minutes, and the rollout and the host report the lo
   expect((await world.explain(must(changed[0]))).queueLoss).toMatchObject({ hosts: 1, isCertain: true });
 });
 
-test("the rollout reports skipped lines that the updater finds only after the new collector's first report", async () => {
+const loss = async () => (await showRolloutLoss(database.pool, must(world.newest))).queueLoss;
+const COUNTS = { sent: 1, failed: 0, queueSize: 0, queueCapacity: 1_000 };
+const SKIPPED = { exporters: [{ id: "otlp", signal: "logs", ...COUNTS, skippedLines: true }] } as const;
+
+async function report(host: Host, fields: Partial<FlowSummary>) {
+  host.reports = () => fields;
+  await world.wait(1);
+}
+
+test("the rollout reports skipped lines that the updater finds later, until they are repeated", async () => {
   for (const host of world.hosts) host.isQueueing = false;
   for (let at = 0; at < 4; at += 1) await world.wait(3);
-  const loss = async () => (await showRolloutLoss(database.pool, must(world.newest))).queueLoss;
   expect([count(NEW), await loss()]).toEqual([2, undefined]);
-  const counts = { sent: 1, failed: 0, queueSize: 0, queueCapacity: 1_000 };
-  must(world.hosts[0]).reports = () => ({ exporters: [{ id: "otlp", signal: "logs", ...counts, skippedLines: true }] });
-  await world.wait(2);
+  const [host, other] = [must(world.hosts[0]), must(world.hosts[1])];
+  // A restarted updater reports under another run.
+  await report(host, { run: "second", ...SKIPPED });
   expect(await loss()).toMatchObject({ hosts: 1, isCertain: false, items: null });
+  await report(host, { run: "second", repeatedRuns: ["first"] });
+  await report(other, { repeatedRuns: ["second"] });
+  expect(await loss()).toMatchObject({ hosts: 1 });
+  await report(host, { run: "second", repeatedRuns: ["second"] });
+  expect([await loss(), (await world.explain(host)).queueLoss]).toEqual([undefined, undefined]);
+});
+
+test("skipped lines are added once to a lost queue, which stays when they are repeated", async () => {
+  for (let at = 0; at < 3; at += 1) await world.wait(11);
+  await world.wait(1);
+  const host = must(world.hosts.find(({ config }) => config?.batch === NEW.batch));
+  const lost = async () =>
+    (await readHostLosses(database.pool, host.uid)).flatMap((it) => it.queues.map((queue) => queue.exporter));
+  await report(host, SKIPPED);
+  expect(await lost()).toEqual(["debug", "otlp"]);
+  await report(host, { repeatedRuns: [String(host.startedMs)] });
+  expect(await lost()).toEqual(["debug"]);
 });

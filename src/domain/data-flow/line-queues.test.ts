@@ -130,6 +130,12 @@ test.each([
   expect(troubles.find(({ site }) => site.id === "otlp")?.fullQueue).toBe(expected);
 });
 
+test("repeated runs reach the server, without invalid ones", () => {
+  const report = refusalsOf(["otlp"], ["a"]);
+  const text = encodeReport({ ...report, repeatedRuns: ["b", "not a run"] });
+  expect(decodeReport(text)).toEqual({ ...report, repeatedRuns: ["b"] });
+});
+
 test.each(["isBatching", "delaysLines", "keepsLines", "skippedLines"])("%s reaches the server", (flag) => {
   const report = refusalsOf(["otlp"], ["a"], { [flag]: true });
   expect(decodeReport(encodeReport(report))).toEqual(report);

@@ -70,6 +70,8 @@ export type FlowSummary = {
    * time ended with it. Absent with an updater before 0.6.0.
    */
   unmeasuredMs?: number;
+  /** Earlier runs that reported `skippedLines`, which the collector has repeated since. */
+  repeatedRuns?: readonly string[];
   /** Absent if the host measures none of it, as with an updater before 0.5.0. */
   offered?: Offered;
   /** Absent with an updater before 0.6.0, and in a sum of windows. */

@@ -70,6 +70,7 @@ function encodeSummary(report: FlowSummary, optional: number): string {
       it.queueCapacity,
       ...optionalValues(it, optional),
     ]),
+    repeatedRuns: report.repeatedRuns,
     offered: optional > 1 && report.offered !== undefined ? encodeOffered(report.offered) : undefined,
     complaints: optional > 1 ? report.complaints && encodeComplaints(report.complaints, optional > 2) : undefined,
   });
@@ -91,6 +92,8 @@ function optionalValues(it: ExporterFlow, count: number): (number | string | nul
   return values.slice(0, values.findLastIndex((it) => it !== null) + 1);
 }
 
+const isRun = (run: unknown): run is string => typeof run === "string" && /^[\w-]{1,32}$/.test(run);
+
 type Mask = (error: string) => string;
 
 /** Undefined if the text is not a valid report within the limits. A report from a host needs a `mask` for its errors. */
@@ -102,7 +105,7 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
   // A newer updater may know more reasons.
   if (typeof unavailable === "string")
     return { unavailable: UNAVAILABLE_REASONS.find((known) => known === unavailable) ?? "unreadable" };
-  if (typeof run !== "string" || !/^[\w-]{1,32}$/.test(run)) return undefined;
+  if (!isRun(run)) return undefined;
   if (!isCount(uptimeMs) || !isCount(windowMs) || !isCount(restarts)) return undefined;
   if (windowMs < FLOW_LIMITS.minWindowMs || windowMs > FLOW_LIMITS.maxWindowMs || windowMs > uptimeMs) return undefined;
   if (uptimeMs > MAX_UPTIME_MS || (memoryBytes !== null && !isCount(memoryBytes))) return undefined;
@@ -115,8 +118,9 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
 
 /** Assigns, because spreading is slow enough to show in the server's CPU time. */
 function addOptional(report: FlowSummary, json: Readonly<Record<string, unknown>>, mask: Mask): FlowSummary {
-  const { unmeasuredMs, offered, complaints, services } = json;
+  const { unmeasuredMs, repeatedRuns, offered, complaints, services } = json;
   if (isCount(unmeasuredMs) && unmeasuredMs <= FLOW_LIMITS.maxUnmeasuredMs) report.unmeasuredMs = unmeasuredMs;
+  if (Array.isArray(repeatedRuns)) report.repeatedRuns = repeatedRuns.filter(isRun);
   if (Array.isArray(offered)) report.offered = decodeOffered(offered);
   if (Array.isArray(complaints) && Array.isArray(complaints[1]))
     report.complaints = { isFromStart: complaints[0] === 1, rows: decodeComplaints(complaints[1], mask) };

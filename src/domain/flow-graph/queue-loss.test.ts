@@ -32,7 +32,6 @@ function lost(
     isMoved = false,
     receiver = "otlp",
     continuesReading = true,
-    hasSkipped = false,
   } = {},
 ) {
   const config = {
@@ -45,7 +44,6 @@ function lost(
   return lostQueues({
     before,
     after: sample(stopMs + tookMs + 5_000, 5_000, { sent: 500 }, 5_000),
-    skipped: hasSkipped ? [{ id: "otlp", signal: "logs" }] : [],
     stopMs,
     structure: isKnown ? structureOf(stringify(config), "") : NO_STRUCTURE,
     outputs: isKnown ? topologyOf(config).outputs : [],
@@ -84,12 +82,6 @@ test.each([
   [
     "a file receiver whose pinned positions are not read again",
     () => lost([...PINNED], { otlp: STORED, receiver: "filelog", continuesReading: false }),
-    [null, false],
-  ],
-  ["a file receiver that stopped before its pin", () => lost([], { otlp: STORED, hasSkipped: true }), [null, false]],
-  [
-    "a file receiver, once, if both collectors report it",
-    () => lost(FULL, { otlp: STORED, receiver: "filelog", hasSkipped: true }),
     [null, false],
   ],
   ["an unknown configuration", () => lost(DEAD, { isKnown: false }), [null, false]],

@@ -38,6 +38,8 @@ export type LostQueue = {
   isPending?: true;
   /** The queue is kept, but a log receiver stopped before its lines were in it. */
   wasFull?: true;
+  /** The run in which the updater reported those lines. Its report that they were repeated removes this entry. */
+  run?: string;
 };
 export type RestartCause = "change" | "revert" | "rollback";
 type QueueLoss = { atMs: number; cause: RestartCause; queues: LostQueue[] };
@@ -47,8 +49,6 @@ export type Restart = {
   before: readonly FlowSample[];
   /** The first sample of the next collector. */
   after: FlowSample;
-  /** The exporters for which the updater has found that this restart may have skipped lines. */
-  skipped: readonly Named[];
   /** When the supervisor was told to restart it. Null if the server does not know, as for a version. */
   stopMs: number | null;
   /** Both are from the configuration of the collector that was stopped. */
@@ -86,11 +86,20 @@ export function lostQueues(restart: Restart): LostQueue[] {
         ? { ...it, isCertain: false, isPending: true }
         : it,
   );
-  const held = exporters.filter((it) => losesLines(it, restart));
-  const skipped = restart.skipped.filter((it) => !find(held, it));
-  const lines = { items: null, isCertain: false, wasFull: true } as const;
-  return [...left, ...[...held, ...skipped].map(({ id, signal }) => ({ exporter: id, signal, ...lines }))];
+  return [...left, ...exporters.filter((it) => losesLines(it, restart)).map(linesFor)];
 }
+
+/** What the updater has found out about the restart before this sample's collector. */
+export const skippedLinesIn = ({ exporters, run }: FlowSample): LostQueue[] =>
+  exporters.flatMap((it) => (it.skippedLines ? { ...linesFor(it), run } : []));
+
+const linesFor = ({ id, signal }: Named): LostQueue => ({
+  exporter: id,
+  signal,
+  items: null,
+  isCertain: false,
+  wasFull: true,
+});
 
 function losesLines(exporter: ExporterFlow, { outputs, continuesReading }: Restart): boolean {
   const { isPersistent, inputs = [] } = find(outputs, exporter) ?? {};

@@ -22,7 +22,7 @@ import type { Db } from "../database.ts";
 import { noteSilences } from "../delivery/host-silence.ts";
 import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
-import { findHostsWithStorage, recordQueueLoss } from "./queue-losses.ts";
+import { findHostsWithStorage, forgetRepeated, recordQueueLoss, recordSkippedLines } from "./queue-losses.ts";
 import { LINGERS_MS, MAX_TROUBLES, troublesIn } from "../../domain/data-flow/troubles.ts";
 
 export type ReceivedFlow = { host: string; atMs: number; report: StorableReport };
@@ -50,7 +50,8 @@ export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[])
     const quiet = notable.flatMap((it) => (it.quiet === null ? [] : { ...it, quiet: it.quiet }));
     const changed = notable.filter(({ hasChanged }) => hasChanged).map(({ host }) => host);
     await notifyAgentChanges(db, [{ scope: "status", hosts: [...changed, ...(await noteSilences(db, quiet))] }]);
-    await noteRestarts(db, round, notable, firstMs);
+    await noteRestarts(db, notable, firstMs);
+    await noteSkippedLines(db, round);
     const actives = new Map(notable.map(({ host, active }) => [host, active]));
     const restarted = new Map<string, FleetSample>();
     for (const [i, { host, atMs, report }] of round.entries()) {
@@ -66,20 +67,25 @@ export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[])
   return samples;
 }
 
-/** Records the losses of the collectors that were restarted with queued data or a queue on disk, or skipped lines. */
-async function noteRestarts(
-  db: Db,
-  round: readonly ReceivedFlow[],
-  notable: readonly Notable[],
-  atMs: number,
-): Promise<void> {
+/** Records the losses of the collectors that were restarted with queued data or a queue on disk. */
+async function noteRestarts(db: Db, notable: readonly Notable[], atMs: number): Promise<void> {
   const restarted = (wasQueued: boolean): string[] =>
     notable.flatMap((it) => (it.mayBeNew && it.wasQueued === wasQueued ? it.host : []));
-  const skipped = round.filter(({ report }) => "exporters" in report && report.exporters.some((it) => it.skippedLines));
   const stored = await findHostsWithStorage(db, restarted(false), atMs);
-  const hosts = new Set([...restarted(true), ...stored, ...skipped.map(({ host }) => host)]);
-  for (const [host, samples] of await readFlowSamples(db, [...hosts], 0)) await recordQueueLoss(db, host, samples);
+  for (const [host, samples] of await readFlowSamples(db, [...restarted(true), ...stored], 0))
+    await recordQueueLoss(db, host, samples);
 }
+
+async function noteSkippedLines(db: Db, round: readonly ReceivedFlow[]): Promise<void> {
+  const skipped: string[] = [];
+  for (const { host, report } of round) {
+    if ("unavailable" in report) continue;
+    if (report.repeatedRuns !== undefined) await forgetRepeated(db, host, report.repeatedRuns);
+    if (report.exporters.some((it) => it.skippedLines)) skipped.push(host);
+  }
+  for (const [host, samples] of await readFlowSamples(db, skipped, 0)) await recordSkippedLines(db, host, samples);
+}
+
 /** Reports take different times to arrive. */
 const START_SLACK_MS = 2_000;
 

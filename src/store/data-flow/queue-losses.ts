@@ -5,7 +5,13 @@ import { drainingIn } from "../../domain/data-flow/gate/flow-change.ts";
 import { collectorStartMs, type FlowSample } from "../../domain/data-flow/summary.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
-import { lostQueues, type HostLoss, type LostQueue, type RestartCause } from "../../domain/flow-graph/queue-loss.ts";
+import {
+  lostQueues,
+  skippedLinesIn,
+  type HostLoss,
+  type LostQueue,
+  type RestartCause,
+} from "../../domain/flow-graph/queue-loss.ts";
 import { NO_STRUCTURE, structureOf } from "../../domain/flow-graph/structure.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
@@ -43,13 +49,12 @@ export async function findHostsWithStorage(db: Db, hosts: readonly string[], atM
   return rows.map(({ host }) => host);
 }
 
-/** `samples`: the host's stored samples, oldest first, of which the last is the first of a new collector, or reports skipped lines. */
+/** `samples`: the host's stored samples, oldest first, of which the last is the first of a new collector. */
 export async function recordQueueLoss(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
   const latest = samples.at(-1);
   const lastAt = samples.findLastIndex(({ run }) => run !== latest?.run);
   const [last, after] = [samples[lastAt], samples[lastAt + 1]];
-  const skipped = latest?.exporters.filter((it) => it.skippedLines) ?? [];
-  if (last === undefined || after === undefined || (after !== latest && skipped.length === 0)) return;
+  if (last === undefined || after === undefined || after !== latest) return;
   const offers = await findOffers(db, host, last, collectorStartMs(after));
   for (const [at, offer] of offers.entries()) {
     const yaml = offer.config?.toString("utf8");
@@ -59,7 +64,6 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
     const queues = lostQueues({
       before: at === 0 ? samples.filter(({ run }) => run === last.run) : [],
       after,
-      skipped: at === offers.length - 1 ? skipped : [],
       stopMs: offer.stopMs,
       structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
       outputs,
@@ -80,23 +84,42 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
   }
 }
 
+/** `samples`: the host's stored samples, oldest first, of which the last reports skipped lines. */
+export async function recordSkippedLines(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
+  const latest = samples.at(-1);
+  if (latest === undefined) return;
+  const [startMs, lines] = [collectorStartMs(latest), skippedLinesIn(latest)];
+  // A new updater begins a new run for the same collector.
+  const last = samples.findLast(({ run, atMs }) => run !== latest.run && atMs < startMs + SLACK_MS);
+  const offer = last && (await findOffers(db, host, last, startMs)).at(-1);
+  if (offer !== undefined && lines.length > 0) await insertLoss(db, host, offer, lines, offer.stopMs ?? startMs);
+}
+
 /** A queue is no longer lost when a collector opens it again, or when the updater has sent it. */
-export async function forgetFound(db: Db, host: string, files: readonly string[]): Promise<void> {
-  if (files.length === 0) return;
+export const forgetFound = (db: Db, host: string, files: readonly string[]): Promise<void> =>
+  forget(db, host, "file", files);
+
+export const forgetRepeated = (db: Db, host: string, runs: readonly string[]): Promise<void> =>
+  forget(db, host, "run", runs);
+
+async function forget(db: Db, host: string, key: "file" | "run", values: readonly string[]): Promise<void> {
+  if (values.length === 0) return;
   const { rows } = await db.query<RolloutName>(
-    `update queue_losses set queues = to_jsonb(array(select it from jsonb_array_elements(queues) it where (it->>'file' = any($2)) is not true))
-      where host = $1 and jsonb_path_query_array(queues, '$[*].file') ?| $2 returning fleet, n`,
-    [host, files],
+    `update queue_losses set queues = to_jsonb(array(select it from jsonb_array_elements(queues) it where (it->>$2 = any($3)) is not true))
+      where host = $1 and exists (select from jsonb_array_elements(queues) it where it->>$2 = any($3)) returning fleet, n`,
+    [host, key, values],
   );
   for (const it of rows) await announceLater(db, it);
 }
 
+/** An offer's first estimate stays, and the skipped lines of each run are added to it. */
 async function insertLoss(db: Db, host: string, offer: Offer, queues: LostQueue[], atMs: number): Promise<void> {
   const { fleet, n, id, hostName, cause } = offer;
   await db.query(
-    `with expired as (delete from queue_losses where fleet = $1 and n = 0 and not ${IS_RECENT})
-     insert into queue_losses (fleet, n, offer, host, host_name, at, cause, queues)
-     values ($1, $2, $3, $4, $5, $6, $7, $8) on conflict do nothing`,
+    `with expired as (delete from queue_losses where fleet = $1 and n = 0 and offer <> $3 and not ${IS_RECENT})
+     insert into queue_losses as l (fleet, n, offer, host, host_name, at, cause, queues)
+     values ($1, $2, $3, $4, $5, $6, $7, $8) on conflict (fleet, n, offer) do update set queues = l.queues || excluded.queues
+       where excluded.queues->0 ? 'run' and not l.queues @> excluded.queues`,
     [fleet, n, id, host, hostName, new Date(atMs), cause, jsonb(queues)],
   );
   await announceLater(db, offer);

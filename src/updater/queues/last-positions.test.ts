@@ -44,21 +44,20 @@ test.each([
   expect(await takePositions(folder)).toEqual(isRenewed ? later : left);
 });
 
-const [HOUR, REPAIRED] = [3_600_000, { earlier: [receiver] }];
+const [HOUR, REPAIRED, REPEATED] = [3_600_000, { earlier: [receiver] }, { skips: [{ id: "file_log", save: kept }] }];
+const REPORTED = {
+  earlier: [{ ...receiver, positions: { ...receiver.positions, kept: { ...kept, isSafe: undefined } } }],
+};
 
 /** The times count from the old updater's last reading. */
 test.each([
   ["a reboot", false, { now: 300_000, boot: 290_000, start: 298_000 }, REPAIRED],
   ["a night without power", true, { now: 9 * HOUR + 9_000, boot: 9 * HOUR, start: 9 * HOUR + 5_000 }, REPAIRED],
-  [
-    "a restart of the updater",
-    false,
-    { now: 5_000, boot: -HOUR, start: -HOUR },
-    { skips: [{ id: "file_log", save: kept }] },
-  ],
-  ["an hour without an updater", false, { now: HOUR, boot: -HOUR, start: HOUR }, {}],
-  ["an hour without an updater, and a reboot", false, { now: HOUR + 9_000, boot: HOUR, start: HOUR }, {}],
-  ["a reboot, and an hour without an updater", true, { now: HOUR, boot: 9_000, start: HOUR }, {}],
+  ["a restart of the updater", false, { now: 5_000, boot: -HOUR, start: -HOUR }, REPEATED],
+  ["an hour without an updater or a restart", false, { now: HOUR, boot: -HOUR, start: -HOUR }, REPEATED],
+  ["an hour without an updater", false, { now: HOUR, boot: -HOUR, start: HOUR }, REPORTED],
+  ["an hour without an updater, and a reboot", false, { now: HOUR + 9_000, boot: HOUR, start: HOUR }, REPORTED],
+  ["a reboot, and an hour without an updater", true, { now: HOUR, boot: 9_000, start: HOUR }, REPORTED],
 ])("what the positions mean after %s", (_, isShutdown, { now, boot, start }, expected) => {
   const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start };
   expect(resumeFrom({ ...left, isShutdown }, times)).toEqual(expected);

@@ -74,13 +74,17 @@ export function resumeFrom(
   { nowMs, bootMs, uptimeMs }: { nowMs: number; bootMs: number; uptimeMs: number },
 ): { earlier?: Receiver[]; skips?: Skip[] } {
   if (left === undefined) return {};
-  const isReboot = bootMs > left.readMs;
+  if (nowMs - uptimeMs < left.readMs) {
+    const rewinding = left.receivers.filter((it) => it.isRewinding);
+    return { skips: rewinding.map(({ reader, positions }) => ({ id: reader.id, save: positions.kept })) };
+  }
   // No collector runs while the machine is off.
-  const aloneSinceMs = isReboot && left.isShutdown ? bootMs : left.readMs;
-  if (Math.abs(nowMs - aloneSinceMs) > USABLE_MS) return {};
-  if (nowMs - uptimeMs >= left.readMs) return { earlier: left.receivers };
-  const rewinding = left.receivers.filter((it) => it.isRewinding);
-  return {
-    skips: rewinding.map(({ reader, positions }) => ({ id: reader.id, save: positions.kept })),
-  };
+  const aloneSinceMs = bootMs > left.readMs && left.isShutdown ? bootMs : left.readMs;
+  return { earlier: nowMs - aloneSinceMs <= USABLE_MS ? left.receivers : left.receivers.map(outdated) };
+}
+
+/** Such positions still show a skip, but are not pinned. */
+function outdated({ positions, ...it }: Receiver): Receiver {
+  const { isSafe: _, ...kept } = positions.kept;
+  return { ...it, positions: { ...positions, kept } };
 }

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { descriptorsOf } from "../host/ports.ts";
-import { areInPlace, joinLogs, openLogsOf } from "./open-logs.ts";
+import { findMissing, joinLogs, openLogsOf } from "./open-logs.ts";
 import { findOpen, readSave } from "./position-file.ts";
 
 /** Linux 5.14 and later do. */
@@ -39,13 +39,20 @@ describe.skipIf(process.platform !== "linux")("a collector's open files", () => 
     ["has grown", (path: string) => appendFileSync(path, "second\n"), true],
     ["was truncated", (path: string) => truncateSync(path), false],
     ["was deleted", (path: string) => rmSync(path), false],
-    ["was replaced", (path: string) => (renameSync(path, `${path}.1`), writeFileSync(path, "a longer line\n")), false],
-  ])("whether a log is in place that %s", async (_, change, expected) => {
+    [
+      "was replaced",
+      (path: string) => (renameSync(path, `${path}.old`), writeFileSync(path, "a longer line\n")),
+      false,
+    ],
+    ["was renamed to a name that is read", (path: string) => renameSync(path, `${path}.1`), true],
+  ])("whether the next collector finds a log that %s", async (_, change, expected) => {
     const { path, descriptors } = openFiles();
     const logs = openLogsOf(descriptors());
     expect([...logs.values()]).toMatchObject([{ path, offset: 6 }]);
     change(path);
-    expect(await areInPlace(joinLogs([...logs, ...openLogsOf(descriptors())]))).toBe(expected && showsInodes());
+    const patterns = { include: [path, `${path}.1`], exclude: [] };
+    const missing = await findMissing(joinLogs([...logs, ...openLogsOf(descriptors())]), patterns);
+    expect(missing.length === 0).toBe(expected && showsInodes());
   });
 
   test("a file is read only for its owner", () => {

@@ -37,12 +37,6 @@ async function isInPlace({ path, inode, offset }: OpenLog): Promise<boolean> {
   return found !== undefined && (found.isDirectory() || (String(found.ino) === inode && found.size >= offset));
 }
 
-/** False if a file has been renamed, deleted or truncated. The next collector may then not find its lines. */
-export async function areInPlace(logs: OpenLogs): Promise<boolean> {
-  for (const log of logs.values()) if (!(await isInPlace(log))) return false;
-  return true;
-}
-
 /** The files that are neither in place, nor whole under another name that the receiver reads. */
 export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promise<OpenLog[]> {
   let missing: OpenLog[] = [];

@@ -21,7 +21,7 @@ import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
 import { createRenewal, leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
-import { areInPlace, isArchive, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
+import { findMissing, isArchive, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
   findOpen,
@@ -36,6 +36,7 @@ import {
   type OpenFile,
 } from "./position-file.ts";
 import { Rewinds, type Pin, type Pinned, type Restart, type RewindDeps } from "./rewinds.ts";
+import { NO_NEWS } from "./skip-reports.ts";
 import { SkippedLines, type Receiver } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
 
@@ -113,21 +114,21 @@ export class PositionGuard {
     await this.rewinds.stop();
   }
 
-  /** Adds `keepsLines` and `skippedLines`. The server may answer a report with a restart, so it checks first. */
+  /** Adds `keepsLines`, `skippedLines` and `repeatedRuns`. The server may answer a report with a restart, so it checks first. */
   async mark(summary: FlowSummary): Promise<FlowSummary> {
     if (this.readers.length === 0) return summary;
     await this.checkAnew();
-    const logs = new Map(this.followed.flatMap((it) => [...(it.pin?.logs ?? [])]));
-    const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.search(() => areInPlace(logs)));
+    const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.search(() => this.findsPinnedLogs()));
     // The collector may have been replaced since the summary.
-    const skipped = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0) ? this.rewinds.take() : [];
+    const isCurrent = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0);
+    const { skipped, repeatedRuns } = isCurrent ? this.rewinds.reports.take(summary.run) : NO_NEWS;
     const exporters = summary.exporters.map((it): ExporterFlow => {
       const readers = this.last?.refusals.find(({ id }) => id === it.id && it.signal === "logs")?.readers;
       const keeps = areKept && it.delaysLines && readers?.every((id) => this.keepsLinesOf(id));
       const hasSkipped = readers?.some((id) => skipped.includes(id));
       return { ...it, ...(keeps && { keepsLines: true }), ...(hasSkipped && { skippedLines: true }) };
     });
-    return { ...summary, exporters };
+    return { ...summary, exporters, ...(repeatedRuns.length > 0 && { repeatedRuns }) };
   }
 
   /** Brings the pins up to date before a stop that the updater causes. Never throws. */
@@ -146,6 +147,12 @@ export class PositionGuard {
   private async checkAnew(): Promise<void> {
     await this.checking;
     await this.check();
+  }
+
+  private async findsPinnedLogs(): Promise<boolean> {
+    for (const { pin, reader } of this.followed)
+      if (pin !== undefined && (await findMissing(pin.logs, reader.files)).length > 0) return false;
+    return true;
   }
 
   private keepsLinesOf(id: string): boolean {
@@ -223,7 +230,7 @@ export class PositionGuard {
     });
     if (isNewRun) {
       this.skipped.noteStart(this.followed, known, times);
-      this.rewinds.noteStart();
+      this.rewinds.noteStart(this.followed);
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
     for (const skip of skips) this.rewinds.add(skip);

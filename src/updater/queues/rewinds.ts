@@ -5,7 +5,8 @@ import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
 import { findMissing, type OpenLog, type OpenLogs } from "./open-logs.ts";
-import { hasRoom } from "./position-file.ts";
+import { hasRoom, pinStateOf } from "./position-file.ts";
+import { SkipReports, type SkipReport } from "./skip-reports.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
 export type RewindDeps = {
@@ -20,17 +21,21 @@ export type Restart = () => Promise<string | undefined>;
 export type Pin = { save: Save; logs: OpenLogs };
 /** `isBehind`: it is stalled, or its queue has no room. */
 export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
-type Pending = Rewind & Pick<Skip, "archives">;
+/** `last`: its receiver at the last check. `hasLostFile`: a file with skipped lines has been missing. */
+type Pending = Rewind & Pick<Skip, "archives"> & { report?: SkipReport; last?: Pinned; hasLostFile?: true };
+/** A reported skip whose lines the running collector reads again. `logs`: the files that have them. */
+type Repair = { report: SkipReport; savedMs: number; selection: string; logs: OpenLogs };
 
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
 
 export class Rewinds {
+  readonly reports = new SkipReports();
   private readonly deps: RewindDeps;
   private readonly search: Search;
   /** By the receiver's ID. */
   private readonly pending = new Map<string, Pending>();
-  private readonly unreported = new Set<string>();
+  private readonly repairs = new Map<string, Repair>();
   private restart: Restart | undefined;
   private restarting: Promise<void> | undefined;
 
@@ -48,8 +53,15 @@ export class Rewinds {
     await this.restarting;
   }
 
-  /** A new collector has started from the pin. If it has not, the skip is found again. */
-  noteStart(): void {
+  /** Call before the new collector's positions are pinned. If it has not started from the pin, the skip is found again. */
+  noteStart(receivers: readonly Pinned[]): void {
+    for (const { reader, file } of receivers) {
+      const { report, last, hasLostFile, save, archives } = this.pending.get(reader.id) ?? {};
+      if (report === undefined || save === undefined || last?.pin === undefined || hasLostFile) continue;
+      const [{ selection }, logs] = [last.reader, archives ?? last.pin.logs];
+      if (last.file.path === file.path && pinStateOf(file) === "leftover")
+        this.repairs.set(reader.id, { report, savedMs: save.savedMs, selection, logs });
+    }
     this.pending.clear();
   }
 
@@ -57,6 +69,7 @@ export class Rewinds {
     const { clock, log } = this.deps;
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
+    this.repairs.delete(id);
     if (save === undefined) return this.abandon(id, "no earlier positions are known");
     this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0 });
   }
@@ -74,7 +87,9 @@ export class Rewinds {
   async advance(receivers: readonly Pinned[], open: OpenLogs): Promise<void> {
     for (const it of receivers) {
       const { reader, file, positions, pin } = it;
+      await this.confirmRepair(it);
       const rewind = this.pending.get(reader.id);
+      if (rewind !== undefined) rewind.last = it;
       if (rewind === undefined || this.restarting !== undefined) continue;
       const step = decideRewind(rewind, {
         mayRestart: await this.deps.mayRestart(),
@@ -82,12 +97,30 @@ export class Rewinds {
         taken: positions.taken,
         isPinned: pin !== undefined,
         hasRoom: hasRoom(file),
-        isUnreported: this.unreported.has(reader.id),
+        isUnreported: rewind.report !== undefined && rewind.report.run === undefined,
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
       if (step.is === "report") this.report(reader.id, {}, rewind.tries > 0 ? REFUSED : BEHIND);
       if (step.is === "restart" && (await this.isReady(it, rewind, open))) this.requestRestart();
     }
+  }
+
+  /** Withdraws the report when the receiver has caught up, if its files are still there. */
+  private async confirmRepair({ reader, positions: { kept, needsPin }, isBehind }: Pinned): Promise<void> {
+    const repair = this.repairs.get(reader.id);
+    if (
+      repair?.selection !== reader.selection ||
+      needsPin ||
+      isBehind ||
+      !kept.isSafe ||
+      kept.savedMs <= repair.savedMs
+    )
+      return;
+    const missing = await this.search(() => findMissing(repair.logs, reader.files));
+    if (missing !== undefined) this.repairs.delete(reader.id);
+    if (missing?.length !== 0) return;
+    this.reports.withdraw(repair.report);
+    this.deps.log.info({ receiver: reader.id }, "the collector has repeated the skipped log lines");
   }
 
   /** A missing file does not cancel the restart, which still repeats the other files and rotated copies. */
@@ -96,6 +129,7 @@ export class Rewinds {
       this.search(() => findMissing(logs, reader.files));
     const missing = await missingOf(pin?.logs);
     const skipped = rewind.archives === undefined ? missing : await missingOf(rewind.archives);
+    if (skipped?.length) rewind.hasLostFile = true;
     if (skipped?.length !== 0 && rewind.reportedMs === undefined) {
       const files = skipped?.slice(0, 10).map((it) => it.path);
       this.report(reader.id, { files }, "a log file with skipped lines may be gone");
@@ -108,13 +142,6 @@ export class Rewinds {
 
   has({ reader }: Receiver): boolean {
     return this.pending.has(reader.id);
-  }
-
-  /** The receivers that have got a possible loss since the last call. */
-  take(): string[] {
-    const ids = [...this.unreported];
-    this.unreported.clear();
-    return ids;
   }
 
   private requestRestart(): void {
@@ -133,8 +160,9 @@ export class Rewinds {
   /** Reports a possible loss to the server, once for each skip. */
   private report(id: string, fields: object, message: string): void {
     const rewind = this.pending.get(id);
-    if (rewind?.reportedMs === undefined) this.unreported.add(id);
-    if (rewind !== undefined) rewind.reportedMs ??= this.deps.clock.monotonicMs();
+    const report = rewind?.report ?? this.reports.add(id);
+    if (rewind !== undefined)
+      [rewind.report, rewind.reportedMs] = [report, rewind.reportedMs ?? this.deps.clock.monotonicMs()];
     this.deps.log.warn({ receiver: id, ...fields }, message);
   }
 

@@ -174,6 +174,14 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
   test.onTestFinished(end);
   const check = () => loaded.then(() => guard.prepareStop());
   const findsSkip = () => eventually("a skip", () => check().then(() => warnings.some((it) => "file" in it)));
+  const report = async () => {
+    await loaded;
+    const summary = await eventually("a summary", async () => {
+      const reading = await host.readCounters();
+      return reading && measure(undefined, reading, { newRun: "a", minWindowMs: 0 }).summary;
+    });
+    return await guard.mark({ ...summary, restarts: 0 });
+  };
   return {
     check,
     end,
@@ -211,13 +219,7 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
       return () => void (isSuspended = false);
     },
     /** Whether the collector's next report says that the one before it may have skipped lines. */
-    reportsSkipped: async () => {
-      await loaded;
-      const summary = await eventually("a summary", async () => {
-        const reading = await host.readCounters();
-        return reading && measure(undefined, reading, { newRun: "a", minWindowMs: 0 }).summary;
-      });
-      return (await guard.mark({ ...summary, restarts: 0 })).exporters.some((it) => it.skippedLines);
-    },
+    reportsSkipped: async () => (await report()).exporters.some((it) => it.skippedLines),
+    reportsRepeated: async () => (await report()).repeatedRuns !== undefined,
   };
 }
