@@ -64,9 +64,11 @@ test("a host that was updating at the backup and has finished since is not offer
   expect(await phases(1)).toBe("pending");
   await world.hosts.set("h0", { version: "0.161.0" });
   expect(await finish()).toEqual([`${world.fleet}/1`]);
-  await world.startWorker();
+  const next = await world.startWorker();
   await resume(1);
   await world.state(1, "succeeded");
+  // A restore begins only while no server runs.
+  await next.stop();
   expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toHaveLength(1);
 });
 
