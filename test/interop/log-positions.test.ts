@@ -286,7 +286,7 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await host.restart();
     await host.delivers(2_000);
     await host.is("plain");
-    await test.expect.poll(first.reportsRepeated, PATIENT).toBe(true);
+    await test.expect.poll(() => first.seesSafeSave().then(first.reportsRepeated), PATIENT).toBe(true);
   });
 
   it("stays reported if its file is deleted before that restart", async (test) => {

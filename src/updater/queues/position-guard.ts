@@ -189,7 +189,8 @@ export class PositionGuard {
     const run = runningId((await this.deps.watch()).runs);
     if (run === undefined) return undefined;
     if (this.owner?.run !== run) this.owner = { run, uid: (await this.deps.launch()).uid ?? process.getuid?.() ?? 0 };
-    const [files, { uid }] = [descriptorsOf(Number.parseInt(run)), this.owner];
+    const [pid, { uid }] = [Number.parseInt(run), this.owner];
+    const files = descriptorsOf(pid);
     const gzipped = openLogsOf(files.filter(({ path }) => isArchive(path)));
     const found = this.readers.map((reader) => ({ reader, file: findOpen(files, reader.file) }));
     this.open = found.flatMap(({ file }) => file ?? []);
@@ -235,7 +236,8 @@ export class PositionGuard {
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
     for (const skip of skips) this.rewinds.add(skip);
     for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
-    const logs: OpenLogs = this.followed.some((it) => it.positions.needsPin) ? openLogsOf(files) : new Map();
+    // Each poll opens the log files anew, so `files` is outdated by now.
+    const logs = openLogsOf(this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(pid) : []);
     for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
     await this.rewinds.advance(this.followed, logs);
     // Until a restart is cleared, the next updater needs the positions from before it.

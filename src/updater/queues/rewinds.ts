@@ -59,7 +59,7 @@ export class Rewinds {
       const { report, last, hasLostFile, save, archives } = this.pending.get(reader.id) ?? {};
       if (report === undefined || save === undefined || last?.pin === undefined || hasLostFile) continue;
       const [{ selection }, logs] = [last.reader, archives ?? last.pin.logs];
-      if (last.file.path === file.path && pinStateOf(file) === "leftover")
+      if (logs.size > 0 && last.file.path === file.path && pinStateOf(file) === "leftover")
         this.repairs.set(reader.id, { report, savedMs: save.savedMs, selection, logs });
     }
     this.pending.clear();
