@@ -291,10 +291,11 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
 
   it("stays reported if its file is deleted before that restart", async (test) => {
     const { host, first } = await awaitsReload(test);
-    rmSync(join(host.folder, "app.log.1.gz"));
+    const path = join(host.folder, "app.log.1.gz");
+    rmSync(path);
     await host.restart();
-    await host.is("plain");
-    await first.seesSafeSave();
+    const gone = { receiver: RECEIVER, files: test.expect.arrayContaining([path]) };
+    await test.expect.poll(() => first.seesSafeSave().then(() => first.warnings), PATIENT).toContainEqual(gone);
     test.expect(await first.reportsRepeated()).toBe(false);
   });
 

@@ -5,6 +5,7 @@ import { helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { World } from "./support/world.ts";
 import { showRolloutLoss } from "../../src/api/views/show-queue-loss.ts";
+import { showStatus } from "../../src/api/views/show-status.ts";
 import { findStalled, showStall } from "../../src/api/views/show-stall.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
 import { readHostLosses } from "../../src/store/data-flow/queue-losses.ts";
@@ -61,6 +62,12 @@ const loss = async () => (await showRolloutLoss(database.pool, must(world.newest
 const COUNTS = { sent: 1, failed: 0, queueSize: 0, queueCapacity: 1_000 };
 const SKIPPED = { exporters: [{ id: "otlp", signal: "logs", ...COUNTS, skippedLines: true }] } as const;
 
+async function listed(visible: string[] | null) {
+  const at = { pool: database.pool, temporalLinks: { namespace: "" }, now: world.clock.tick() };
+  const { problems } = await showStatus(at, visible, {});
+  return problems.filter(({ kind }) => kind === "restart_loss");
+}
+
 async function report(host: Host, fields: Partial<FlowSummary>) {
   host.reports = () => fields;
   await world.wait(1);
@@ -74,11 +81,13 @@ test("the rollout reports skipped lines that the updater finds later, until they
   // A restarted updater reports under another run.
   await report(host, { run: "second", ...SKIPPED });
   expect(await loss()).toMatchObject({ hosts: 1, isCertain: false, items: null });
+  expect(await listed(null)).toMatchObject([{ severity: "warning", hosts: [{ uid: host.uid }] }]);
+  expect(await listed(["other"])).toEqual([]);
   await report(host, { run: "second", repeatedRuns: ["first"] });
   await report(other, { repeatedRuns: ["second"] });
   expect(await loss()).toMatchObject({ hosts: 1 });
   await report(host, { run: "second", repeatedRuns: ["second"] });
-  expect([await loss(), (await world.explain(host)).queueLoss]).toEqual([undefined, undefined]);
+  expect([await loss(), (await world.explain(host)).queueLoss, await listed(null)]).toEqual([undefined, undefined, []]);
 });
 
 test("skipped lines are added once to a lost queue, which stays when they are repeated", async () => {

@@ -14,9 +14,11 @@ import {
   problemOfNotices,
   withGitErrors,
 } from "../../domain/problems/of-server.ts";
+import { problemsOfRestarts } from "../../domain/problems/of-restarts.ts";
 import { worstFirst, type Problem } from "../../domain/problems/problem.ts";
 import { isFinalState, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";
 import { countPrograms } from "../../store/agent/agent-list.ts";
+import { readRecentLosses } from "../../store/data-flow/queue-losses.ts";
 import { readIssues, readSnapshot } from "../../store/gitops/gitops.ts";
 import { readFleetProblems } from "../../store/problems/fleet-problems.ts";
 import { findCollector } from "../../store/problems/troubled-hosts.ts";
@@ -112,6 +114,7 @@ async function readOtherProblems(
       withGitErrors(it, rejected, issues),
     ),
     ...installs,
+    ...problemsOfRestarts((await readRecentLosses(pool)).filter(({ fleet }) => isWithin(scope, fleet))),
     ...(notices === 0 ? [] : [problemOfNotices(notices)]),
   ];
 }

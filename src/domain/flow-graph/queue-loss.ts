@@ -302,5 +302,5 @@ const ON_DISK = {
 };
 const FULL = {
   noun: "on-disk queue",
-  todo: "run `myrctl reload` if the updater's log asks for it; then check the backend for a gap, and send only missing lines again; if the queue was full, raise sending_queue.queue_size",
+  todo: "run `myrctl reload` if the updater's log asks for it; then check the backend for a gap, and send only missing lines again, from any files that the log names; if the queue was full, raise sending_queue.queue_size",
 };

@@ -29,6 +29,7 @@ export const PROBLEM_KINDS = [
   ...NEED_KINDS,
   "server_stalled",
   "rollout_stalled",
+  "restart_loss",
   ...SYMPTOM_KINDS,
   "first_install",
   "notices",

@@ -9,6 +9,7 @@ import {
   mayHaveSkipped,
   noteSave,
   rewindableReaders,
+  unfinishedArchives,
   type PositionReading,
   type Positions,
 } from "./log-positions.ts";
@@ -137,14 +138,16 @@ test.each([
   expect(readersOf(settings)).toEqual([]);
 });
 
-test.each<[string, Step[], PositionReading["queue"], boolean]>([
-  ["an open queue", [[0], [10]], "open", false],
-  ["a queue that has filled since the last reading", [[0], [10]], "full", true],
-  ["refusals", [[0], [10, refusing]], "open", true],
-  ["a gzip file that was just opened", [[0], [10, gzip]], "open", true],
-  ["a gzip file that was read to its end", [[0], [10, gzip], [20, gzip], [30, gzip]], "open", false],
-])("whether a restart without a pin may skip lines after %s", (_, steps, queue, expected) => {
-  expect(mayHaveSkipped(follow(steps), { taken: 0, queue })).toBe(expected);
+test.each<[string, Step[], PositionReading["queue"], boolean, number]>([
+  ["an open queue", [[0], [10]], "open", false, 0],
+  ["a queue that has filled since the last reading", [[0], [10]], "full", true, 0],
+  ["refusals", [[0], [10, refusing]], "open", true, 0],
+  ["a gzip file that was just opened", [[0], [10, gzip]], "open", false, 1],
+  ["a gzip file that was read to its end", [[0], [10, gzip], [20, gzip], [30, gzip]], "open", false, 0],
+])("where a restart without a pin may skip lines after %s", (_, steps, queue, inAnyFile, archives) => {
+  const positions = follow(steps);
+  expect(mayHaveSkipped(positions, { taken: 0, queue })).toBe(inAnyFile);
+  expect(positions && unfinishedArchives(positions)).toHaveLength(archives);
 });
 
 test.each(["latin1", "base64"] as const)("a save with first bytes in %s knows only that file", (encoding) => {

@@ -109,15 +109,17 @@ export const isAsGood = (pinned: Save, kept: Save): boolean =>
     (pinned.taken === kept.taken || kept.savedMs - pinned.savedMs < RENEW_PIN_MS));
 
 /** A stopping receiver saves too, so only a save that has been kept shows that an archive was read to its end. */
-export const hasUnfinishedArchive = ({ archives, kept }: Pick<Positions, "archives" | "kept">): boolean =>
-  [...archives.values()].some(({ sinceMs }) => sinceMs >= kept.savedMs);
+export const unfinishedArchives = ({ archives, kept }: Pick<Positions, "archives" | "kept">): string[] =>
+  [...archives].flatMap(([id, { sinceMs }]) => (sinceMs >= kept.savedMs ? id : []));
+export const hasUnfinishedArchive = (it: Pick<Positions, "archives" | "kept">): boolean =>
+  unfinishedArchives(it).length > 0;
 
 /**
- * Whether the previous collector may have stopped in the middle of its lines. A queue on disk is still full after a
+ * Whether the previous collector may have stopped in the middle of any file. A queue on disk is still full after a
  * restart, so that shows even if it filled after the last reading.
  */
 export const mayHaveSkipped = (before: Positions | undefined, { queue }: ReaderProgress): boolean =>
-  queue !== "open" || (before !== undefined && (before.needsPin || hasUnfinishedArchive(before)));
+  queue !== "open" || before?.needsPin === true;
 
 /** What is known about the receivers of a collector that was stopped without a pin. */
 export type Interruption = {

@@ -33,7 +33,7 @@ type Offer = RolloutName & {
 
 /** The collector's start is derived from a report that took some time to arrive. */
 const SLACK_MS = 2_000;
-/** A host and a catch-up never end, so they show a loss for this long. */
+/** A host, a catch-up and the status never end, so they show a loss for this long. */
 const IS_RECENT = "at > now() - interval '24 hours'";
 
 /** The hosts with a recent attempt whose configurations may have a queue on disk. Parsing those of all hosts is too slow. */
@@ -157,6 +157,9 @@ const LOSSES = `select fleet, n, host, host_name as "hostName", ${msOf("at")} as
 export const readRolloutLosses = async (db: Db, { fleet, n }: RolloutName): Promise<OfferLoss[]> =>
   (await db.query<OfferLoss>(`${LOSSES} and fleet = $1 and n = $2 and (n > 0 or ${IS_RECENT}) order by at`, [fleet, n]))
     .rows;
+
+export const readRecentLosses = async (db: Db): Promise<OfferLoss[]> =>
+  (await db.query<OfferLoss>(`${LOSSES} and ${IS_RECENT} order by at`)).rows;
 
 export const readHostLosses = async (db: Db, host: string): Promise<OfferLoss[]> =>
   (await db.query<OfferLoss>(`${LOSSES} and host = $1 and ${IS_RECENT} order by at`, [host])).rows;

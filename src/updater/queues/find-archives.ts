@@ -1,17 +1,14 @@
 /** Finds the gzip files that a restart may have interrupted. */
 import { mayBeInterrupted, type FileReader, type Interruption } from "../../domain/updater/log-positions.ts";
-import { findFiles } from "../data-flow/find-files.ts";
-import { isArchive, logIdOf, readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { isArchive, listLogs, readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
 
 /** The gzip files of receivers that read in batches, and so keep only some files open. */
 export async function listBatchedArchives(readers: readonly FileReader[]): Promise<OpenLogs> {
   const archives = new Map<string, OpenLog>();
   for (const { files } of readers) {
-    const inodes = new Map<string, string>();
-    for await (const { path, stats } of findFiles(files)) inodes.set(path, String(stats.ino));
-    if (inodes.size <= files.batchFiles) continue;
-    for (const [path, inode] of inodes)
-      if (isArchive(path)) archives.set(logIdOf({ inode, path }), { path, inode, offset: 0 });
+    const logs = await listLogs(files);
+    if (logs.size <= files.batchFiles) continue;
+    for (const [id, log] of logs) if (isArchive(log.path)) archives.set(id, log);
   }
   return archives;
 }

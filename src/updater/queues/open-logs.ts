@@ -13,7 +13,7 @@ export type OpenLog = { path: string; inode: string | undefined; offset: number 
 export type OpenLogs = ReadonlyMap<string, OpenLog>;
 
 /** A file gets another ID when it is renamed or deleted. */
-export const logIdOf = ({ inode, path }: Pick<OpenLog, "inode" | "path">): string => `${inode} ${path}`;
+const logIdOf = ({ inode, path }: Pick<OpenLog, "inode" | "path">): string => `${inode} ${path}`;
 export const isArchive = (path: string): boolean => path.endsWith(".gz");
 
 export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
@@ -27,6 +27,24 @@ export function openLogsOf(descriptors: readonly Descriptor[]): OpenLogs {
   });
   return joinLogs(logs);
 }
+
+export const logOf = (id: string): OpenLog => {
+  const at = id.indexOf(" ");
+  return { inode: id.slice(0, at), path: id.slice(at + 1), offset: 0 };
+};
+
+/** The files that a receiver finds now, whether or not it has them open. */
+export async function listLogs(patterns: FilePatterns): Promise<OpenLogs> {
+  const logs = new Map<string, OpenLog>();
+  for await (const { path, stats } of findFiles(patterns)) {
+    const log = { path, inode: String(stats.ino), offset: Number(stats.size) };
+    logs.set(logIdOf(log), log);
+  }
+  return logs;
+}
+
+/** For the updater's log. */
+export const somePaths = (logs: readonly OpenLog[] = []): string[] => logs.slice(0, 10).map((it) => it.path);
 
 /** Each file keeps its largest offset. */
 export const joinLogs = (logs: readonly (readonly [string, OpenLog])[]): OpenLogs =>

@@ -21,7 +21,7 @@ import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
 import { createRenewal, leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
-import { findMissing, isArchive, joinLogs, openLogsOf, type OpenLogs } from "./open-logs.ts";
+import { findMissing, isArchive, joinLogs, openLogsOf, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
   findOpen,
@@ -78,6 +78,7 @@ export class PositionGuard {
   private reserveDueMs = 0;
   private misses = 0;
   private warning = "";
+  private missingFiles = "";
 
   constructor(deps: PositionDeps) {
     this.deps = deps;
@@ -150,9 +151,17 @@ export class PositionGuard {
   }
 
   private async findsPinnedLogs(): Promise<boolean> {
+    const missing: OpenLog[] = [];
     for (const { pin, reader } of this.followed)
-      if (pin !== undefined && (await findMissing(pin.logs, reader.files)).length > 0) return false;
-    return true;
+      if (pin !== undefined) missing.push(...(await findMissing(pin.logs, reader.files)));
+    const files = somePaths(missing);
+    if (files.length > 0 && files.join() !== this.missingFiles)
+      this.deps.log.warn(
+        { files },
+        "the next collector would not find these log files; a restart can lose their unread lines",
+      );
+    this.missingFiles = files.join();
+    return files.length === 0;
   }
 
   private keepsLinesOf(id: string): boolean {

@@ -4,7 +4,7 @@ import { decideRewind, type Rewind } from "../../domain/updater/rewind.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { findMissing, joinLogs, listLogs, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { hasRoom, pinStateOf } from "./position-file.ts";
 import { SkipReports, type SkipReport } from "./skip-reports.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
@@ -21,13 +21,25 @@ export type Restart = () => Promise<string | undefined>;
 export type Pin = { save: Save; logs: OpenLogs };
 /** `isBehind`: it is stalled, or its queue has no room. */
 export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
-/** `last`: its receiver at the last check. `hasLostFile`: a file with skipped lines has been missing. */
-type Pending = Rewind & Pick<Skip, "archives"> & { report?: SkipReport; last?: Pinned; hasLostFile?: true };
+type Pending = Rewind &
+  Pick<Skip, "archives"> & {
+    report?: SkipReport;
+    /** Its receiver at the last check. */
+    last?: Pinned;
+    /** The receiver's files at the first check. A collector has none of them open at first, and then only one batch. */
+    listed?: OpenLogs | undefined;
+    hasLostFile?: true;
+  };
 /** A reported skip whose lines the running collector reads again. `logs`: the files that have them. */
 type Repair = { report: SkipReport; savedMs: number; selection: string; logs: OpenLogs };
 
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
+const GONE = "a log file with skipped lines may be gone; no restart can repeat those";
+
+/** The files that can have skipped lines. */
+const logsOf = ({ archives, listed = new Map(), last }: Pending): OpenLogs =>
+  archives ?? joinLogs([...listed, ...(last?.pin?.logs ?? [])]);
 
 export class Rewinds {
   readonly reports = new SkipReports();
@@ -56,11 +68,17 @@ export class Rewinds {
   /** Call before the new collector's positions are pinned. If it has not started from the pin, the skip is found again. */
   noteStart(receivers: readonly Pinned[]): void {
     for (const { reader, file } of receivers) {
-      const { report, last, hasLostFile, save, archives } = this.pending.get(reader.id) ?? {};
-      if (report === undefined || save === undefined || last?.pin === undefined || hasLostFile) continue;
-      const [{ selection }, logs] = [last.reader, archives ?? last.pin.logs];
-      if (logs.size > 0 && last.file.path === file.path && pinStateOf(file) === "leftover")
-        this.repairs.set(reader.id, { report, savedMs: save.savedMs, selection, logs });
+      const rewind = this.pending.get(reader.id);
+      if (rewind?.report === undefined || rewind.hasLostFile || (rewind.archives ?? rewind.listed) === undefined)
+        continue;
+      const { report, save, last } = rewind;
+      if (last?.file.path === file.path && pinStateOf(file) === "leftover")
+        this.repairs.set(reader.id, {
+          report,
+          savedMs: save.savedMs,
+          selection: last.reader.selection,
+          logs: logsOf(rewind),
+        });
     }
     this.pending.clear();
   }
@@ -89,8 +107,11 @@ export class Rewinds {
       const { reader, file, positions, pin } = it;
       await this.confirmRepair(it);
       const rewind = this.pending.get(reader.id);
-      if (rewind !== undefined) rewind.last = it;
-      if (rewind === undefined || this.restarting !== undefined) continue;
+      if (rewind === undefined) continue;
+      if ((rewind.last ?? rewind.archives) === undefined)
+        rewind.listed = await this.search(() => listLogs(reader.files));
+      rewind.last = it;
+      if (this.restarting !== undefined) continue;
       const step = decideRewind(rewind, {
         mayRestart: await this.deps.mayRestart(),
         nowMs: this.deps.clock.monotonicMs(),
@@ -117,8 +138,9 @@ export class Rewinds {
     )
       return;
     const missing = await this.search(() => findMissing(repair.logs, reader.files));
-    if (missing !== undefined) this.repairs.delete(reader.id);
-    if (missing?.length !== 0) return;
+    if (missing === undefined) return;
+    this.repairs.delete(reader.id);
+    if (missing.length > 0) return this.deps.log.warn({ receiver: reader.id, files: somePaths(missing) }, GONE);
     this.reports.withdraw(repair.report);
     this.deps.log.info({ receiver: reader.id }, "the collector has repeated the skipped log lines");
   }
@@ -127,14 +149,13 @@ export class Rewinds {
   private async isReady({ reader, pin, isBehind }: Pinned, rewind: Pending, open: OpenLogs): Promise<boolean> {
     const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
       this.search(() => findMissing(logs, reader.files));
-    const missing = await missingOf(pin?.logs);
-    const skipped = rewind.archives === undefined ? missing : await missingOf(rewind.archives);
-    if (skipped?.length) rewind.hasLostFile = true;
-    if (skipped?.length !== 0 && rewind.reportedMs === undefined) {
-      const files = skipped?.slice(0, 10).map((it) => it.path);
-      this.report(reader.id, { files }, "a log file with skipped lines may be gone");
+    const skipped = rewind.hasLostFile ? [] : await missingOf(logsOf(rewind));
+    if (skipped?.length !== 0) {
+      rewind.hasLostFile = true;
+      this.report(reader.id, { files: somePaths(skipped) }, GONE);
       return false;
     }
+    const missing = await missingOf(pin?.logs);
     // Only this collector can still read the rest of a missing file.
     const inodes = new Set([...open.values()].map((it) => it.inode));
     return missing?.length === 0 || (!isBehind && !missing?.some((it) => inodes.has(it.inode)));

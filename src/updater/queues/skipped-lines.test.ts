@@ -10,7 +10,7 @@ import { SkippedLines } from "./skipped-lines.ts";
 const kept = { bytes: Buffer.alloc(0), savedMs: 5, taken: 0, isSafe: true } as const;
 
 /** A restart of a receiver that reads in batches. `check` says whether its search ends in time. */
-function restartBeside(names: string[], startMs = Date.now() + 60_000) {
+function restartBeside(names: string[], startMs = Date.now() + 60_000, archives = new Map()) {
   const folder = mkdtempSync(join(tmpdir(), "myriarch-skipped-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const name of names) writeFileSync(join(folder, name), gzipSync(name));
@@ -18,7 +18,7 @@ function restartBeside(names: string[], startMs = Date.now() + 60_000) {
   const receiver = {
     reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, files },
     file: { link: "/proc/1/fd/3", path: "/storage/receiver_filelog_", inode: 9 },
-    positions: { latest: kept, kept, taken: 0, archives: new Map(), needsPin: false },
+    positions: { latest: kept, kept, taken: 0, archives, needsPin: false },
   };
   let isInTime = false;
   const search: Search = (work) => work().then((found) => (isInTime ? found : undefined));
@@ -36,6 +36,16 @@ test("a search that outlasts several checks still finds the interrupted archive"
   expect([await check(1_000, "is late"), await check(9_000, "is late")]).toEqual([[], []]);
   const [skip] = await check(11_000, "ends");
   expect([...(skip?.archives?.values() ?? [])]).toMatchObject([{ path: join(folder, "a.log.1.gz") }]);
+});
+
+test("only an unfinished archive has skipped lines, if the queue has room", async () => {
+  const seen = new Map([
+    ["7 /logs/my app.log.1.gz", { sinceMs: kept.savedMs, seenMs: 6 }],
+    ["8 /logs/my app.log.2.gz", { sinceMs: kept.savedMs - 1, seenMs: 6 }],
+  ]);
+  const [skip] = await restartBeside([], undefined, seen).check(1_000, "ends");
+  expect([...(skip?.archives?.values() ?? [])]).toEqual([{ inode: "7", path: "/logs/my app.log.1.gz", offset: 0 }]);
+  expect(await restartBeside([], undefined, seen).check(1_000, "is late")).toEqual([{ id: "file_log", save: kept }]);
 });
 
 test("an archive that is younger than the new collector was not interrupted", async () => {

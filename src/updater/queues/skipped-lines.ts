@@ -4,6 +4,7 @@ import {
   finishedMsOf,
   inherited,
   mayHaveSkipped,
+  unfinishedArchives,
   type FileReader,
   type Interruption,
   type Positions,
@@ -11,7 +12,7 @@ import {
 } from "../../domain/updater/log-positions.ts";
 import type { Search } from "./briefly.ts";
 import { findInterrupted, listBatchedArchives } from "./find-archives.ts";
-import type { OpenLogs } from "./open-logs.ts";
+import { logOf, type OpenLogs } from "./open-logs.ts";
 import { pinStateOf, reservedBytes, type OpenFile } from "./position-file.ts";
 
 export type Receiver = {
@@ -87,8 +88,10 @@ export class SkippedLines {
     const isOverdue = archives === undefined && uptimeMs >= this.folders.dueMs;
     const skips = this.suspects.flatMap(({ id, before }): Skip | [] => {
       const skip = { id, save: inherited(before) };
+      const seen = (before === undefined ? [] : unfinishedArchives(before)).map((it) => [it, logOf(it)] as const);
       if (isOverdue || mayHaveSkipped(before, progressOf(id))) return skip;
-      return archives?.size ? { ...skip, archives } : [];
+      if (archives === undefined) return seen.length > 0 ? skip : [];
+      return archives.size + seen.length > 0 ? { ...skip, archives: new Map([...archives, ...seen]) } : [];
     });
     const isCleared = archives !== undefined && uptimeMs >= EVIDENCE_MS;
     this.suspects = this.suspects.filter(({ id }) => !isCleared && !skips.some((it) => it.id === id));
