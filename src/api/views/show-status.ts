@@ -70,8 +70,12 @@ export async function showStatus(
     throw failure("not_found", { what: `fleet ${query.fleet}` });
   const isListed = (name: string): boolean =>
     own.some((it) => it.fleets[0] === name && (it.kind === "held" || it.kind === "rollout_paused"));
+  // A host shows its own loss.
+  const losses =
+    query.agent === undefined ? (await readRecentLosses(pool)).filter((it) => isWithin(scope, it.fleet)) : [];
   const problems = [
     ...own,
+    ...problemsOfRestarts(losses, own),
     ...others.filter((it) => it.kind !== "held" || !isListed(it.subject)),
     ...problemsOfStalls(
       await readStalls(pool),
@@ -114,7 +118,6 @@ async function readOtherProblems(
       withGitErrors(it, rejected, issues),
     ),
     ...installs,
-    ...problemsOfRestarts((await readRecentLosses(pool)).filter(({ fleet }) => isWithin(scope, fleet))),
     ...(notices === 0 ? [] : [problemOfNotices(notices)]),
   ];
 }

@@ -3,11 +3,12 @@ import { summarizeLosses, type HostLoss } from "../flow-graph/queue-loss.ts";
 import { plural } from "../plural.ts";
 import { advice, BARE, type Problem, type RolloutRef } from "./problem.ts";
 
-/** `losses`: oldest first. */
-export const problemsOfRestarts = (losses: readonly (HostLoss & RolloutRef)[]): Problem[] =>
+/** `losses`: oldest first. A rollout that one of the `listed` problems names keeps that as its only advice. */
+export const problemsOfRestarts = (losses: readonly (HostLoss & RolloutRef)[], listed: readonly Problem[]): Problem[] =>
   [...Map.groupBy(losses, ({ fleet, n }) => `${fleet}/${n}`)].flatMap(([name, own]): Problem | [] => {
     const [first, loss] = [own[0], summarizeLosses(own)];
     if (first === undefined || loss === undefined) return [];
+    if (listed.some(({ rollout }) => rollout?.fleet === first.fleet && rollout.n === first.n)) return [];
     const outcome = loss.isPending ? "left data unsent" : loss.isCertain ? "lost data" : "may have lost data";
     return {
       ...BARE,
