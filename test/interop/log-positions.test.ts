@@ -61,6 +61,34 @@ describe.skipIf(cannotRun).concurrent("a full queue", () => {
     await host.delivers(3_000);
   });
 
+  it.for([
+    ["app.log.1", true],
+    ["app.log.old", false],
+  ] as const)(
+    "whether its lines count as kept if their file became %s before the pin",
+    async ([name, isKept], test) => {
+      const host = await startHost(test);
+      const guard = host.startGuard();
+      host.write(0, 100);
+      await host.delivers(100);
+      await guard.seesSafeSave();
+      const resume = await guard.suspend();
+      host.backend.isUp = false;
+      host.write(100, 9_000);
+      await host.refuses();
+      const path = join(host.folder, name);
+      renameSync(join(host.folder, "app.log"), path);
+      resume();
+      await guard.check();
+      await host.is("pinned");
+      if (!isKept)
+        await test.expect
+          .poll(() => guard.reportsKept().then(() => guard.warnings), PATIENT)
+          .toContainEqual({ files: [path] });
+      await test.expect.poll(guard.reportsKept, PATIENT).toBe(isKept);
+    },
+  );
+
   it("is pinned before a stop, in room that was reserved for a full disk", async (test) => {
     const host = await startHost(test);
     const { check, end } = host.startGuard();

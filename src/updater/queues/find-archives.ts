@@ -1,6 +1,6 @@
 /** Finds the gzip files that a restart may have interrupted. */
 import { mayBeInterrupted, type FileReader, type Interruption } from "../../domain/updater/log-positions.ts";
-import { isArchive, listLogs, readArchive, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { isArchive, listLogs, readHead, type OpenLog, type OpenLogs } from "./open-logs.ts";
 
 /** The gzip files of receivers that read in batches, and so keep only some files open. */
 export async function listBatchedArchives(readers: readonly FileReader[]): Promise<OpenLogs> {
@@ -17,7 +17,7 @@ export async function findInterrupted(logs: OpenLogs, stop: Interruption, isOpen
   const found = new Map<string, OpenLog>();
   for (const [id, log] of logs) {
     if (stop.positions.some((it) => it.archives.has(id))) continue;
-    const archive = await readArchive(log.path);
+    const archive = await readHead(log.path);
     if (archive !== undefined && mayBeInterrupted({ ...archive, isOpen }, stop)) found.set(id, log);
   }
   return found;

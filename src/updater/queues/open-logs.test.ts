@@ -7,6 +7,7 @@ import {
   readSync,
   renameSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -14,11 +15,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { descriptorsOf } from "../host/ports.ts";
-import { findMissing, joinLogs, openLogsOf } from "./open-logs.ts";
+import { findMissing, joinLogs, openLogsOf, somePaths } from "./open-logs.ts";
 import { findOpen, readSave } from "./position-file.ts";
 
 /** Linux 5.14 and later do. */
 const showsInodes = () => /^ino:/m.test(readFileSync("/proc/self/fdinfo/1", "latin1"));
+
+const SAVE = { bytes: Buffer.from("offset 6 first\n") };
 
 /** This process reads a file to its end, and writes another one. */
 function openFiles() {
@@ -51,8 +54,30 @@ describe.skipIf(process.platform !== "linux")("a collector's open files", () => 
     expect([...logs.values()]).toMatchObject([{ path, offset: 6 }]);
     change(path);
     const patterns = { include: [path, `${path}.1`], exclude: [] };
-    const missing = await findMissing(joinLogs([...logs, ...openLogsOf(descriptors())]), patterns);
+    const missing = await findMissing(joinLogs([...logs, ...openLogsOf(descriptors())]), patterns, SAVE);
     expect(missing.length === 0).toBe(expected && showsInodes());
+  });
+
+  test("a log that was moved away has its new name, also if the old one was never seen", async () => {
+    const { path, descriptors } = openFiles();
+    const [before, patterns] = [openLogsOf(descriptors()), { include: [path], exclude: [] }];
+    renameSync(path, `${path}.old`);
+    const after = openLogsOf(descriptors());
+    for (const logs of [after, joinLogs([...after, ...before])])
+      expect(somePaths(await findMissing(logs, patterns, SAVE))).toEqual(
+        showsInodes() ? [`${path}.old`] : expect.arrayContaining([`${path}.old`]),
+      );
+  });
+
+  test("neither another receiver's file nor one behind a link is missing", async () => {
+    const { path, descriptors } = openFiles();
+    const logs = openLogsOf(descriptors());
+    symlinkSync(path, `${path}.link`);
+    const missing = [
+      await findMissing(logs, { include: [`${path}.other`], exclude: [] }, { bytes: Buffer.from("other\n") }),
+      await findMissing(logs, { include: [`${path}.link`], exclude: [] }, SAVE),
+    ];
+    expect(missing.flat().length === 0).toBe(showsInodes());
   });
 
   test("a file is read only for its owner", () => {

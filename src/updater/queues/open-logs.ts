@@ -3,8 +3,8 @@ import { constants, readFileSync, readlinkSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { constants as zlib, gunzipSync } from "node:zlib";
 import type { FilePatterns } from "../../domain/data-flow/components.ts";
-import type { Archive } from "../../domain/updater/log-positions.ts";
-import { findFiles } from "../data-flow/find-files.ts";
+import { knowsFile, type Archive, type Save } from "../../domain/updater/log-positions.ts";
+import { findFiles, selects } from "../data-flow/find-files.ts";
 import { isReadOnlyFile, visible, type Descriptor } from "../host/ports.ts";
 
 /** `inode` is unknown before Linux 5.14. `offset`: how far the collector has read. */
@@ -43,8 +43,9 @@ export async function listLogs(patterns: FilePatterns): Promise<OpenLogs> {
   return logs;
 }
 
-/** For the updater's log. */
-export const somePaths = (logs: readonly OpenLog[] = []): string[] => logs.slice(0, 10).map((it) => it.path);
+/** For the updater's log. A file that is listed twice gets its later name. */
+export const somePaths = (logs: readonly OpenLog[] = []): string[] =>
+  [...new Map(logs.map(({ inode, path }) => [inode ?? path, path])).values()].slice(0, 10);
 
 /** Each file keeps its largest offset. */
 export const joinLogs = (logs: readonly (readonly [string, OpenLog])[]): OpenLogs =>
@@ -55,10 +56,16 @@ async function isInPlace({ path, inode, offset }: OpenLog): Promise<boolean> {
   return found !== undefined && (found.isDirectory() || (String(found.ino) === inode && found.size >= offset));
 }
 
-/** The files that are neither in place, nor whole under another name that the receiver reads. */
-export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promise<OpenLog[]> {
+/** The files that are not whole under a name that the receiver reads. `save` tells its files from the collector's others. */
+export async function findMissing(
+  logs: OpenLogs,
+  patterns: FilePatterns,
+  save: Pick<Save, "bytes">,
+): Promise<OpenLog[]> {
   let missing: OpenLog[] = [];
-  for (const log of logs.values()) if (!(await isInPlace(log))) missing.push(log);
+  for (const log of logs.values())
+    if (!(await isInPlace(log))) missing.unshift(log);
+    else if (!selects(patterns, log.path) && (await isKnown(log, save))) missing.push(log);
   if (missing.length === 0) return [];
   // A new file can reuse the inode of a deleted one, as a compressed copy often does.
   for await (const { path, stats } of findFiles(patterns)) {
@@ -72,13 +79,19 @@ export async function findMissing(logs: OpenLogs, patterns: FilePatterns): Promi
 /** Enough for a gzip file's header, its first table and its first lines. */
 const HEAD_BYTES = 2_048;
 
-/** Undefined if the gzip file is gone or unreadable. */
-export async function readArchive(path: string): Promise<Archive | undefined> {
+async function isKnown({ path }: OpenLog, save: Pick<Save, "bytes">): Promise<boolean> {
+  const head = (await readHead(path))?.head;
+  return head !== undefined && head.length > 0 && knowsFile(save, head);
+}
+
+/** Undefined if the file is gone or unreadable. */
+export async function readHead(path: string): Promise<Archive | undefined> {
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY).catch(() => undefined);
   if (file === undefined) return undefined;
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), { position: 0 });
-    const head = gunzipSync(buffer.subarray(0, bytesRead), { finishFlush: zlib.Z_SYNC_FLUSH });
+    const bytes = buffer.subarray(0, bytesRead);
+    const head = isArchive(path) ? gunzipSync(bytes, { finishFlush: zlib.Z_SYNC_FLUSH }) : bytes;
     const { birthtimeMs, ctimeMs } = await file.stat();
     return { createdMs: birthtimeMs, changedMs: ctimeMs, head };
   } catch {

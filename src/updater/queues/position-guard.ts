@@ -152,8 +152,8 @@ export class PositionGuard {
 
   private async findsPinnedLogs(): Promise<boolean> {
     const missing: OpenLog[] = [];
-    for (const { pin, reader } of this.followed)
-      if (pin !== undefined) missing.push(...(await findMissing(pin.logs, reader.files)));
+    for (const { pin, reader, positions } of this.followed)
+      if (pin !== undefined) missing.push(...(await findMissing(pin.logs, reader.files, positions.latest)));
     const files = somePaths(missing);
     if (files.length > 0 && files.join() !== this.missingFiles)
       this.deps.log.warn(

@@ -137,7 +137,7 @@ export class Rewinds {
       kept.savedMs <= repair.savedMs
     )
       return;
-    const missing = await this.search(() => findMissing(repair.logs, reader.files));
+    const missing = await this.search(() => findMissing(repair.logs, reader.files, kept));
     if (missing === undefined) return;
     this.repairs.delete(reader.id);
     if (missing.length > 0) return this.deps.log.warn({ receiver: reader.id, files: somePaths(missing) }, GONE);
@@ -148,7 +148,7 @@ export class Rewinds {
   /** A missing file does not cancel the restart, which still repeats the other files and rotated copies. */
   private async isReady({ reader, pin, isBehind }: Pinned, rewind: Pending, open: OpenLogs): Promise<boolean> {
     const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
-      this.search(() => findMissing(logs, reader.files));
+      this.search(() => findMissing(logs, reader.files, rewind.save));
     const skipped = rewind.hasLostFile ? [] : await missingOf(logsOf(rewind));
     if (skipped?.length !== 0) {
       rewind.hasLostFile = true;

@@ -174,13 +174,14 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
   test.onTestFinished(end);
   const check = () => loaded.then(() => guard.prepareStop());
   const findsSkip = () => eventually("a skip", () => check().then(() => warnings.some((it) => "file" in it)));
-  const report = async () => {
+  const report = async (isDelaying = false) => {
     await loaded;
     const summary = await eventually("a summary", async () => {
       const reading = await host.readCounters();
       return reading && measure(undefined, reading, { newRun: "a", minWindowMs: 0 }).summary;
     });
-    return await guard.mark({ ...summary, restarts: 0 });
+    const exporters = summary.exporters.map((it) => (isDelaying ? { ...it, delaysLines: true as const } : it));
+    return await guard.mark({ ...summary, exporters, restarts: 0 });
   };
   return {
     check,
@@ -220,6 +221,7 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
     },
     /** Whether the collector's next report says that the one before it may have skipped lines. */
     reportsSkipped: async () => (await report()).exporters.some((it) => it.skippedLines),
+    reportsKept: async () => (await report(true)).exporters.some((it) => it.keepsLines),
     reportsRepeated: async () => (await report()).repeatedRuns !== undefined,
   };
 }
