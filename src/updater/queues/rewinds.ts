@@ -35,7 +35,7 @@ type Repair = { report: SkipReport; savedMs: number; selection: string; logs: Op
 
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
-const GONE = "a log file with skipped lines may be gone; no restart can repeat those";
+const GONE = "a log file with skipped lines may be gone";
 
 /** The files that can have skipped lines. */
 const logsOf = ({ archives, listed = new Map(), last }: Pending): OpenLogs =>
