@@ -30,6 +30,10 @@ const REPORT_MS = 300_000;
 const AWAIT_REPORT_MS = 90_000;
 /** Until then, any restart still repeats the lines, such as the reload of an edited variable. */
 const GIVE_UP_MS = 86_400_000;
+/** A search for log files can be slow for a while on a busy machine. That says nothing about the files. */
+const SEARCH_MS = 60_000;
+
+export const isSearchOverdue = (sinceMs: number, nowMs: number): boolean => nowMs - sinceMs >= SEARCH_MS;
 
 export type RewindStep = { is: "wait" | "restart" | "report" } | { is: "abandon"; reason: string };
 

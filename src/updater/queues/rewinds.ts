@@ -1,6 +1,6 @@
 /** Repeats the lines that a restart may have skipped, as `src/domain/updater/rewind.ts` decides, or else reports them. */
 import type { FileReader, Positions, Save } from "../../domain/updater/log-positions.ts";
-import { decideRewind, type Rewind } from "../../domain/updater/rewind.ts";
+import { decideRewind, isSearchOverdue, type Rewind } from "../../domain/updater/rewind.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
@@ -29,6 +29,8 @@ type Pending = Rewind &
     /** The receiver's files at the first check. A collector has none of them open at first, and then only one batch. */
     listed?: OpenLogs | undefined;
     hasLostFile?: true;
+    /** Since when no search for its files has ended in time. */
+    searchingMs?: number | undefined;
   };
 /** A reported skip whose lines the running collector reads again. `logs`: the files that have them. */
 type Repair = { report: SkipReport; savedMs: number; selection: string; logs: OpenLogs };
@@ -36,6 +38,7 @@ type Repair = { report: SkipReport; savedMs: number; selection: string; logs: Op
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
 const GONE = "a log file with skipped lines may be gone";
+const UNSEARCHED = "log lines may be missing; the search for the files with skipped lines takes too long";
 
 /** The files that can have skipped lines. */
 const logsOf = ({ archives, listed = new Map(), last }: Pending): OpenLogs =>
@@ -108,8 +111,9 @@ export class Rewinds {
       await this.confirmRepair(it);
       const rewind = this.pending.get(reader.id);
       if (rewind === undefined) continue;
+      // A late result counts too. No other search starts before it.
       if ((rewind.last ?? rewind.archives) === undefined)
-        rewind.listed = await this.search(() => listLogs(reader.files));
+        await this.search(async () => (rewind.listed = await listLogs(reader.files)));
       rewind.last = it;
       if (this.restarting !== undefined) continue;
       const step = decideRewind(rewind, {
@@ -150,9 +154,12 @@ export class Rewinds {
     const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
       this.search(() => findMissing(logs, reader.files, rewind.save));
     const skipped = rewind.hasLostFile ? [] : await missingOf(logsOf(rewind));
+    const nowMs = this.deps.clock.monotonicMs();
+    rewind.searchingMs = skipped === undefined ? (rewind.searchingMs ?? nowMs) : undefined;
+    if (rewind.searchingMs !== undefined && !isSearchOverdue(rewind.searchingMs, nowMs)) return false;
     if (skipped?.length !== 0) {
       rewind.hasLostFile = true;
-      this.report(reader.id, { files: somePaths(skipped) }, GONE);
+      this.report(reader.id, { files: somePaths(skipped) }, skipped === undefined ? UNSEARCHED : GONE);
       return false;
     }
     const missing = await missingOf(pin?.logs);

@@ -10,6 +10,7 @@ import {
   type Positions,
   type Save,
 } from "../../domain/updater/log-positions.ts";
+import { isSearchOverdue } from "../../domain/updater/rewind.ts";
 import type { Search } from "./briefly.ts";
 import { findInterrupted, listBatchedArchives } from "./find-archives.ts";
 import { logOf, type OpenLogs } from "./open-logs.ts";
@@ -33,8 +34,6 @@ type Suspect = { id: string; before: Positions | undefined };
 const JUST_STARTED_MS = 60_000;
 /** By then, a new collector has met what interrupted the one before it. */
 const EVIDENCE_MS = 5_000;
-/** If the search for gzip files takes longer, the lines are repeated without its result. */
-const SEARCH_MS = 60_000;
 
 /** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
 function isUnpinnedRestart(file: OpenFile, before: OpenFile | undefined, uptimeMs: number): boolean {
@@ -48,8 +47,8 @@ export class SkippedLines {
   private readonly search: Search;
   private suspects: Suspect[] = [];
   private stop: Interruption | undefined;
-  /** The search of the receivers' folders, which can outlast several checks. `dueMs` is an uptime. */
-  private folders: { readers: FileReader[]; dueMs: number; found?: Promise<OpenLogs> } = { readers: [], dueMs: 0 };
+  /** The search of the receivers' folders, which can outlast several checks. `sinceMs` is an uptime. */
+  private folders: { readers: FileReader[]; sinceMs: number; found?: Promise<OpenLogs> } = { readers: [], sinceMs: 0 };
 
   constructor(search: Search) {
     this.search = search;
@@ -68,7 +67,7 @@ export class SkippedLines {
       const older = before && undecided.find((it) => it.id === id);
       return older ?? (isUnpinnedRestart(file, before?.file, uptimeMs) ? { id, before: before?.positions } : []);
     });
-    this.folders = { readers: now.map((it) => it.reader), dueMs: uptimeMs + SEARCH_MS };
+    this.folders = { readers: now.map((it) => it.reader), sinceMs: uptimeMs };
     const stop = this.stop ?? {
       positions: earlier.map((it) => it.positions),
       finishedMs: Math.min(...earlier.map((it) => finishedMsOf(it.savesMs))),
@@ -85,7 +84,7 @@ export class SkippedLines {
   async find(progressOf: (id: string) => ReaderProgress, open: OpenLogs, uptimeMs: number): Promise<Skip[]> {
     const search = (): Promise<OpenLogs | undefined> => this.findArchives(open).catch(() => undefined);
     const archives = this.isUndecided() ? await this.search(search) : undefined;
-    const isOverdue = archives === undefined && uptimeMs >= this.folders.dueMs;
+    const isOverdue = archives === undefined && isSearchOverdue(this.folders.sinceMs, uptimeMs);
     const skips = this.suspects.flatMap(({ id, before }): Skip | [] => {
       const skip = { id, save: inherited(before) };
       const seen = (before === undefined ? [] : unfinishedArchives(before)).map((it) => [it, logOf(it)] as const);
