@@ -38,7 +38,7 @@ type Repair = { report: SkipReport; savedMs: number; selection: string; logs: Op
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
 const GONE = "a log file with skipped lines may be gone";
-const UNSEARCHED = "log lines may be missing; the search for the files with skipped lines takes too long";
+const UNSEARCHED = "log lines may be missing; searches for log files keep timing out; check the load and the mounts";
 
 /** The files that can have skipped lines. */
 const logsOf = ({ archives, listed = new Map(), last }: Pending): OpenLogs =>
