@@ -1,6 +1,9 @@
 /** The facts about one collector that fleet decisions use. */
 import type { CountingFacts } from "../data-flow/services/support.ts";
 import type { FleetLimit } from "./fleet-patterns.ts";
+
+/** `credential` is `token:<id>`. */
+export type TokenName = { credential: string; name: string };
 export type FleetAgent = {
   uid: string;
   hostName: string;
@@ -14,6 +17,8 @@ export type FleetAgent = {
   credential: string;
   /** The enrollment token's name, if the credential is a token. An inventory entry can be pinned to this name. */
   credentialName?: string;
+  /** The tokens that its enrollment token replaced, through any number of rotations. */
+  earlierTokens?: readonly TokenName[];
   credentialLabels: Record<string, string>;
   /** The fleets that its enrollment token or client certificate is limited to. */
   credentialFleets?: FleetLimit;

@@ -94,12 +94,17 @@ function entriesOf(snapshot: Objects): Map<string, Listed> {
 /** Host names are case-insensitive. */
 const fold = (host: string): string => host.toLowerCase();
 
-/** A pinned entry applies to one agent or credential; an unpinned one to any agent with the host name. */
+/**
+ * A pinned entry applies to one agent, or to one credential and its successors by rotation. An unpinned one applies to
+ * any agent with the host name.
+ */
 function isPinned(entry: InventoryEntry, agent: FleetAgent): boolean {
   if (entry.instanceUid !== undefined && entry.instanceUid.toLowerCase() !== agent.uid.toLowerCase()) return false;
-  if (entry.credential === undefined) return true;
-  const subject = agent.credential.slice(agent.credential.indexOf(":") + 1);
-  return [agent.credential, subject, agent.credentialName].includes(entry.credential);
+  const pin = entry.credential;
+  if (pin === undefined) return true;
+  return [{ credential: agent.credential, name: agent.credentialName }, ...(agent.earlierTokens ?? [])].some(
+    ({ credential, name }) => [credential, credential.slice(credential.indexOf(":") + 1), name].includes(pin),
+  );
 }
 
 function labelsOf(agent: FleetAgent, listed: Listed | undefined): Labels {

@@ -5,6 +5,7 @@ import type { FleetFacts } from "../../domain/first-install/choose-release.ts";
 import type { HostFacts } from "../../domain/first-install/decide.ts";
 import type { UpdaterAgent } from "../../domain/first-install/match.ts";
 import type { InstallFailure, Status } from "../../domain/first-install/state.ts";
+import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import { notify, type Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
@@ -40,8 +41,7 @@ const ACCEPTS_PACKAGES = 0x8;
 const INSTALLED = `u.attributes->>'${BRAND.attributes.collectorInstalled}'`;
 const agentColumns = (a: string): string =>
   `${a}.uid, ${a}.host_name as "hostName", ${a}.os, ${a}.arch, ${a}.service_name as "serviceName", ${a}.version,
-   ${a}.credential, coalesce((select e.name from enrollment_tokens e where ${a}.credential = 'token:' || e.id::text), '')
-     as "credentialName", ${a}.credential_labels as "credentialLabels", ${a}.attributes, ${a}.connected as live,
+   ${a}.credential, ${a}.credential_labels as "credentialLabels", ${a}.attributes, ${a}.connected as live,
    ${credentialFleets(`${a}.credential`)} as "credentialFleets"`;
 
 const NEW_HOSTS = `select updater as uid from first_installs union
@@ -76,7 +76,7 @@ export async function readNewHosts(db: Db): Promise<NewHost[]> {
          left join offers o on o.host = u.uid and o.n is null and o.closed_at is null
       order by u.first_seen_at, u.uid`,
   );
-  return rows;
+  return withTokens(db, rows);
 }
 
 export type FleetRows = Omit<FleetFacts, "desired" | "executor" | "isCompared"> & {

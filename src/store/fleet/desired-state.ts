@@ -9,6 +9,7 @@ import { BRAND } from "../../domain/brand.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
@@ -58,23 +59,22 @@ export const readHasImageVersion = async (db: Db, collector: string): Promise<bo
   (await db.query(`select where ${hasImageVersion("$1::uuid")}`, [collector])).rowCount === 1;
 
 async function readAgents(db: Db, condition: string, values: unknown[]): Promise<PlanAgent[]> {
-  const { rows } = await db.query<Omit<PlanAgent, "counting"> & CountingRow & { credentialName: string | null }>(
+  const { rows } = await db.query<Omit<PlanAgent, "counting"> & CountingRow>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
-        e.name as "credentialName", ${credentialFleets("a.credential")} as "credentialFleets",
+        ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
         ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData", ${HAS_LISTENER} as "hasListener",
         a.previous_version as "previousVersion", encode(a.previous_components_hash, 'hex') as "previousHash",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
        from agents a left join configs c on c.hash = a.remote_config_hash
-         left join enrollment_tokens e on a.credential = 'token:' || e.id::text
       where a.kind = 'collector' and ${condition} order by a.uid`,
     values,
   );
   const countingOf = await readCountingFacts(db, rows);
-  return rows.map((row) => {
-    const { credentialName, hasListener: _listens, previousVersion: _version, previousHash: _hash, ...agent } = row;
-    return Object.assign(agent, { counting: countingOf(row) }, credentialName === null ? {} : { credentialName });
+  return (await withTokens(db, rows)).map((row) => {
+    const { hasListener: _listens, previousVersion: _version, previousHash: _hash, ...agent } = row;
+    return Object.assign(agent, { counting: countingOf(row) });
   });
 }
 

@@ -2,6 +2,7 @@
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { HostAttempt } from "../../domain/explain/explain-walk.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 
@@ -41,14 +42,14 @@ const MAX_NAMESAKES = 100;
 
 /** The collector first, then others that claim its host name, as assignment sees them. */
 export async function readNamesakes(db: Db, uid: string): Promise<FleetAgent[]> {
-  const { rows } = await db.query<FleetAgent & { credentialName: string | null }>(
+  const { rows } = await db.query<FleetAgent>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
-        e.name as "credentialName", ${credentialFleets("a.credential")} as "credentialFleets",
+        ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live
-       from agents a left join enrollment_tokens e on a.credential = 'token:' || e.id::text
+       from agents a
       where a.kind = 'collector' and lower(a.host_name) = (select lower(b.host_name) from agents b where b.uid = $1)
       order by (a.uid = $1) desc limit $2`,
     [uid, MAX_NAMESAKES],
   );
-  return rows.map(({ credentialName, ...row }) => (credentialName === null ? row : { ...row, credentialName }));
+  return withTokens(db, rows);
 }

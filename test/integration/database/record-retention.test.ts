@@ -40,7 +40,7 @@ test("only its own limit shortens the audit log, which still reveals any other d
   expect(await verifyAudit(pool)).toMatchObject({ ok: false, because: "missing_before" });
 });
 
-test("an ended enrollment token is deleted unless hosts depend on it", async () => {
+test("an ended enrollment token is deleted unless hosts or a successor depend on it", async () => {
   const add = async (name: string, expiresDays: number, after?: string, credential?: "valid" | "revoked") => {
     const [tokenId = ""] = await column(
       `insert into enrollment_tokens (name, hash, created_by, expires_at, successor_of)
@@ -55,20 +55,24 @@ test("an ended enrollment token is deleted unless hosts depend on it", async () 
     return `token:${tokenId}`;
   };
   await add("own", 70, undefined, "valid");
-  await add("unused", 60, "own", "revoked");
-  await column("insert into token_members values (gen_random_uuid(), $1)", await add("members", 50, "unused"));
+  await add("replaced", 60, "own");
+  await add("ended", 70);
+  await add("unused", 60, "ended", "revoked");
+  await column("insert into token_members values (gen_random_uuid(), $1)", await add("members", 50, "replaced"));
   await add("live", -1, "members", "revoked");
   await add("recent", 5);
   await column(
     "insert into agents (uid, kind, kind_reason, credential, first_seen_at, last_seen_at) values (gen_random_uuid(), 'unknown', '', $1, now(), now())",
     await add("shared", 50),
   );
+  // Each run deletes the newest token of a line that has ended.
+  await prune();
   await prune();
   expect(
     await column(
       "select concat_ws('<', t.name, e.name) from enrollment_tokens t left join enrollment_tokens e on e.id = t.successor_of order by 1",
     ),
-  ).toEqual(["live<members", "members<own", "own", "recent", "shared"]);
+  ).toEqual(["live<members", "members<replaced", "own", "recent", "replaced<own", "shared"]);
   expect(await column("select host_name from host_credentials order by 1")).toEqual(["live", "own"]);
 });
 

@@ -26,7 +26,9 @@ const entry = z
       .min(1)
       .optional()
       .meta({
-        description: "Pins the entry to the name of an enrollment token or the subject of a certificate.",
+        description:
+          "Pins the entry to the name of an enrollment token or the subject of a certificate. " +
+          "A pin to a token also holds for its successors by rotation.",
         examples: ["token-edge"],
       }),
     labels: labels.default({}).meta({

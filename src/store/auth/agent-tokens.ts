@@ -1,0 +1,27 @@
+/** Finds the enrollment tokens of agents, and the tokens that those replaced by rotation. */
+import type { FleetAgent, TokenName } from "../../domain/fleet/agent.ts";
+import type { Db } from "../database.ts";
+
+type TokenFacts = Pick<FleetAgent, "credentialName" | "earlierTokens">;
+
+/** Adds the facts to the given rows. Each token's predecessors are read once, however many agents share it. */
+export async function withTokens<T extends { credential: string }>(db: Db, agents: T[]): Promise<(T & TokenFacts)[]> {
+  const credentials = new Set(agents.map(({ credential }) => credential));
+  const found = credentials.size === 0 ? undefined : await readTokens(db, [...credentials]);
+  return agents.map((agent) => Object.assign(agent, found?.get(agent.credential)));
+}
+
+async function readTokens(db: Db, credentials: readonly string[]): Promise<Map<string, TokenFacts>> {
+  const { rows } = await db.query<{ credential: string; credentialName: string; earlierTokens: TokenName[] }>(
+    `with recursive line as (
+       select credential, t.id, t.name, t.successor_of, true as is_own from unnest($1::text[]) as credential
+         join enrollment_tokens t on t.id = case when credential like 'token:________-%' then substr(credential, 7)::uuid end
+       union select l.credential, t.id, t.name, t.successor_of, false from line l join enrollment_tokens t on t.id = l.successor_of)
+     select credential, min(name) filter (where is_own) as "credentialName",
+         coalesce(jsonb_agg(jsonb_build_object('credential', 'token:' || id, 'name', name)) filter (where not is_own), '[]')
+           as "earlierTokens"
+       from line group by credential`,
+    [credentials],
+  );
+  return new Map(rows.map(({ credential, ...facts }) => [credential, facts]));
+}
