@@ -29,6 +29,12 @@ describe("a host that returned with a new UID", () => {
   ])("is not recognized in this case: %s", (_name, change) => {
     expect(findSuccessors([old, agent("new", change)]).size).toBe(0);
   });
+  test("is recognized with a successor of its token, but not with a predecessor", () => {
+    const rotated = { credential: "token:u", earlierTokens: [{ credential: "token:t", name: "web" }] };
+    const later = { firstSeenAt: at(6) };
+    expect(findSuccessors([old, agent("new", { ...later, ...rotated })])).toEqual(new Map([["old", "new"]]));
+    expect(findSuccessors([{ ...old, ...rotated }, agent("new", later)]).size).toBe(0);
+  });
   test("a connected agent has no successor", () => {
     expect(findSuccessors([agent("old"), agent("new", { firstSeenAt: at(6) })]).size).toBe(0);
   });

@@ -1,13 +1,16 @@
 /**
  * Finds hosts that came back under a new instance UID: an offline agent, and an online one with the same host name,
  * credential and service that was first seen afterwards. Work planned for the old UID is superseded. If the old UID
- * does come back, it is treated like any other host.
+ * does come back, it is treated like any other host. The online agent may have a successor of the other's token.
  */
+import type { TokenName } from "./agent.ts";
+
 export type Presence = {
   uid: string;
   hostName: string;
   serviceName: string;
   credential: string;
+  earlierTokens?: readonly TokenName[];
   live?: boolean;
   firstSeenAt: Date;
   lastSeenAt: Date;
@@ -19,17 +22,20 @@ export function findSuccessors(agents: readonly Presence[]): Map<string, string>
   const newest = new Map<string, Presence>();
   for (const agent of agents) {
     if (agent.live === false || agent.hostName === "" || !offline.has(agent.hostName.toLowerCase())) continue;
-    const known = newest.get(nameOf(agent));
-    if (known === undefined || agent.firstSeenAt > known.firstSeenAt) newest.set(nameOf(agent), agent);
+    for (const { credential } of [agent, ...(agent.earlierTokens ?? [])]) {
+      const name = nameOf(agent, credential);
+      const known = newest.get(name);
+      if (known === undefined || agent.firstSeenAt > known.firstSeenAt) newest.set(name, agent);
+    }
   }
   const successors = new Map<string, string>();
   for (const agent of agents) {
     if (agent.live !== false || agent.hostName === "") continue;
-    const next = newest.get(nameOf(agent));
+    const next = newest.get(nameOf(agent, agent.credential));
     if (next !== undefined && next.firstSeenAt > agent.lastSeenAt) successors.set(agent.uid, next.uid);
   }
   return successors;
 }
 
-const nameOf = ({ hostName, serviceName, credential }: Presence): string =>
+const nameOf = ({ hostName, serviceName }: Presence, credential: string): string =>
   `${hostName.toLowerCase()}\n${serviceName}\n${credential}`;
