@@ -18,6 +18,11 @@ test("accepts nested folders, and folders as code owner files spell them", () =>
   ).toEqual([]);
 });
 
+test.each(["pulsar://x.org:6650", "pulsar+ssl://x.org,y.org", "amqps://x.org/logs", "dns:///x.org:4317"])(
+  "accepts the exact address %s as a destination",
+  (address) => expect(problems({ destinations: [address] })).toEqual([]),
+);
+
 test.each([
   [{ name: "a" }, "name"],
   [{ name: "shared" }, "name"],
@@ -27,6 +32,8 @@ test.each([
   [{ fleets: ["a-db"] }, "fleets"],
   [{ fleets: ["*"] }, "fleets"],
   [{ destinations: ["https://x.org"] }, "destinations"],
+  [{ destinations: ["pulsar://*.x.org"] }, "destinations"],
+  [{ destinations: ["amqp://user:password@x.org"] }, "destinations"],
   [{ warnOnly: ["hosts"] }, "warnOnly"],
 ])("refuses a team with %j", (b, key) => expect(problems(b)).toEqual([`teams.1.${key}`]));
 

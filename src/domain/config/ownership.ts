@@ -1,6 +1,6 @@
 /** `ownership`: the teams that share the repository. */
 import { z } from "zod";
-import { isExporterEntry, isHostEntry } from "../fleet/destinations.ts";
+import { isExporterEntry, isHostEntry, isUrlEntry } from "../fleet/destinations.ts";
 import { NAME } from "../gitops/kinds/fields.ts";
 import { fleetPatterns } from "../access/fleet-roles.ts";
 import { overlaps } from "../fleet/fleet-patterns.ts";
@@ -20,8 +20,9 @@ const destination = z
     (entry) =>
       entry.includes("${") ||
       entry.startsWith("unix:") ||
+      isUrlEntry(entry) ||
       (entry.startsWith("exporter:") ? isExporterEntry : isHostEntry)(entry),
-    "must be a host with an optional port and no scheme, such as *.example.com:4317; a variable, such as ${env:NAME}; or exporter:TYPE",
+    "must be a host with an optional port and no scheme, such as *.example.com:4317; a variable, such as ${env:NAME}; an exact URL that has no login and is not http or https; or exporter:TYPE",
   );
 
 const team = z.strictObject({

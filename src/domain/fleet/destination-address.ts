@@ -11,6 +11,8 @@ const VARIABLE = String.raw`\$\{(?:env:\w+|file:[^\s\x24{},]+)\}`;
 const HOST = String.raw`(?:(?<variable>${VARIABLE})|(?<host>[\w.-]+|\[[\da-f:]+\]))(?::(?<port>\d{1,5}))?`;
 const text = (characters: string): string => String.raw`(?:[\w.~%+=${characters}-]|\$\{env:\w+\})*`;
 const URL_START = String.raw`(?:(?<scheme>https?|tcp|udp|clickhouse)://(?:[\w.~%+=:!*&-]*@)?)?${HOST}`;
+/** Without a login or a path, in which a Pulsar client could find further brokers. */
+const PULSAR_FORM = new RegExp(String.raw`^(?<scheme>pulsar(?:\+ssl)?)://${HOST}/?$`, "i");
 const FORMS: Record<Dialect, RegExp> = {
   grpc: new RegExp(String.raw`^(?:(?<scheme>https?)://|(?:dns|passthrough):///)?${HOST}/?$`, "i"),
   url: new RegExp(String.raw`^${URL_START}(?:/${text("/:")})?(?:\?${text("/:&")})?$`, "i"),
@@ -19,6 +21,8 @@ const FORMS: Record<Dialect, RegExp> = {
 const DEFAULT_PORTS = new Map([
   ["http", "80"],
   ["https", "443"],
+  ["pulsar", "6650"],
+  ["pulsar+ssl", "6651"],
 ]);
 
 /** The settings of a ClickHouse connection that choose no address. */
@@ -28,7 +32,8 @@ export const isHarmlessParameter = (name: string): boolean =>
   );
 
 export function readAddress(address: string, dialect: Dialect, defaultPort?: string): ReadAddress {
-  const { scheme = "", variable, host, port, query = "" } = FORMS[dialect].exec(address)?.groups ?? {};
+  const match = FORMS[dialect].exec(address) ?? (dialect === "url" ? PULSAR_FORM.exec(address) : null);
+  const { scheme = "", variable, host, port, query = "" } = match?.groups ?? {};
   const parameters = query.split("&").filter((it) => it !== "");
   if (!parameters.every((it) => isHarmlessParameter(it.split("=")[0] ?? ""))) return { kind: "unreadable" };
   if (variable !== undefined) return { kind: "variable", name: variable };

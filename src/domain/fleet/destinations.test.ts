@@ -9,6 +9,11 @@ const LIST = [
   "https://${env:ZONE}.example.com",
   "exporter:awss3",
   "127.0.0.1",
+  "exporter:pulsar",
+  "mq.example.org:6650",
+  "tls.example.org:6651",
+  "amqps://mq.example.org:5671",
+  "exporter:rabbitmq",
 ];
 
 function refused(exporter: string, more = "") {
@@ -36,6 +41,13 @@ test.each([
   "otlphttp: {endpoint: 'https://logs.example.net', headers: {Host: a.example.com}, timeout: '${env:T:-5s}'}",
   "clickhouse: {endpoint: 'tcp://logs.example.net:9000?dial_timeout=10s', connection_params: {compress: lz4}}",
   "awss3: {s3uploader: {region: eu-west-1}}",
+  "pulsar: {endpoint: 'pulsar://mq.example.org:6650'}",
+  "pulsar: {endpoint: 'pulsar://mq.example.org/'}",
+  "pulsar: {endpoint: 'pulsar+ssl://tls.example.org'}",
+  "pulsar: {endpoint: 'pulsar://mq.example.org:6650,logs.example.net:6650'}",
+  "pulsar: {endpoint: 'pulsar://${env:ENDPOINT}:6650'}",
+  "pulsar/x: {endpoint: '${env:ENDPOINT}', topic: 'persistent://public/default/logs'}",
+  "rabbitmq: {connection: {endpoint: 'amqps://mq.example.org:5671'}}",
 ])("allows %s", (exporter) => expect(refused(exporter)).toEqual([]));
 
 test.each([
@@ -68,6 +80,16 @@ test.each([
   ["loadbalancing: {resolver: {k8s: {service: evil.ns}}}", "address"],
   ["datadog: {metrics: {endpoint: 'https://logs.example.net'}}", "exporter"],
   ["awss3: {s3uploader: {endpoint: 'https://evil.org'}}", "address"],
+  ["pulsar: {endpoint: 'pulsar://evil.org:6650'}", "address"],
+  ["pulsar: {endpoint: 'pulsar+ssl://mq.example.org'}", "address"],
+  ["pulsar: {endpoint: 'pulsar://mq.example.org:6650,evil.org:6650'}", "address"],
+  ["pulsar: {endpoint: 'pulsar://mq.example.org:6650;evil.org:6650'}", "unreadable"],
+  ["pulsar: {endpoint: 'pulsar://evil.org:6650@mq.example.org:6650'}", "unreadable"],
+  ["pulsar: {endpoint: 'pulsar://mq.example.org:6650/${env:MORE}'}", "unreadable"],
+  ["pulsar: {endpoint: 'persistent://logs.example.net'}", "unreadable"],
+  ["otlp: {endpoint: 'pulsar://logs.example.net'}", "unreadable"],
+  ["rabbitmq: {connection: {endpoint: 'amqps://mq.example.org:5671@evil.org'}}", "unreadable"],
+  ["rabbitmq: {connection: {endpoint: 'other://logs.example.net'}}", "unreadable"],
 ])("refuses %s as %s", (exporter, kind) => expect(refused(exporter).map((it) => it.kind)).toEqual([kind]));
 
 test("reads keys with :: as the collector does", () => {

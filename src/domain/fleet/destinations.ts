@@ -92,6 +92,8 @@ function addressesIn(value: unknown, place: Place, isAddress: boolean): Destinat
 function ofSetting(key: string, value: unknown, place: Place): Destination[] {
   const { path } = place;
   if (FREE_FORM_KEY.test(key)) return [];
+  // The full name of a Pulsar topic only looks like a URL.
+  if (key === "topic" && typeof value === "string" && /^persistent:\/\/[\w./=:-]+$/.test(value)) return [];
   if (/headers$/i.test(key)) return sitesInHeaders(value, path);
   if (path.at(-2) === "connection_params") {
     if (key === "http_proxy") return addressesIn(value, { path, dialect: "url" }, true);
@@ -157,6 +159,11 @@ export function isAllowed(destination: Destination, list: readonly string[]): bo
 
 export const isExporterEntry = (entry: string): boolean => /^exporter:[a-z]\w*$/.test(entry);
 export const isHostEntry = (entry: string): boolean => /^(?:[\w*.-]+|\[[\da-f:]+\])(?::\d{1,5})?$/i.test(entry);
+/**
+ * Allows only its exact text, so it is safe for any scheme. An HTTP URL would be mistaken for a prefix, and a login would
+ * be shown with the list.
+ */
+export const isUrlEntry = (entry: string): boolean => /^(?!https?:)[a-z][a-z\d+.-]*:\/\/[^\s*@]+$/i.test(entry);
 
 export function refusalText(destination: Destination): string {
   const subject = destination.path[1] === undefined ? "the exporters section" : `the exporter ${destination.path[1]}`;
