@@ -35,11 +35,15 @@ const retry_on_failure = { enabled: true, initial_interval: "50ms", max_interval
 const { fragments } = parse(readFileSync("examples/starter/blueprints/base.yaml", "utf8")).spec;
 const { include } = fragments.find(({ name }: { name: string }) => name === "log-files").config.receivers.file_log;
 
+type Export = { resourceLogs: { scopeLogs: { logRecords: { body: { stringValue: string } }[] }[] }[] };
+const linesIn = ({ resourceLogs }: Export) =>
+  resourceLogs.flatMap((it) => it.scopeLogs.flatMap(({ logRecords }) => logRecords.map(({ body }) => body.stringValue)));
+
 async function startBackend(test: TestContext) {
   const backend = { isUp: true, lines: [] as string[], endpoint: "" };
   const server = createServer((request, response) => {
     const answer = (body: string) => {
-      if (backend.isUp) backend.lines.push(...(body.match(/<\d+>/g) ?? []));
+      if (backend.isUp) backend.lines.push(...linesIn(JSON.parse(body)));
       response.writeHead(backend.isUp ? 200 : 503).end();
     };
     text(request).then(answer, () => response.destroy());
@@ -66,6 +70,8 @@ const configOf = (folder: string, endpoint: string, receiver: object) => ({
     otlp_http: {
       endpoint,
       compression: "none",
+      // In Protobuf, the bytes of a timestamp can spell a line.
+      encoding: "json",
       retry_on_failure,
       sending_queue: { storage: "file_storage", sizer: "items", queue_size: 500 },
     },
