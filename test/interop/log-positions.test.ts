@@ -261,14 +261,15 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     test.expect(await first.reportsSkipped()).toBe(false);
   });
 
-  it("is reported, and then repaired, if its file is compressed before the second restart", async (test) => {
+  it("is repaired without a report if its file is compressed before the second restart", async (test) => {
     const { host, first } = await awaitsSecondRestart(test);
     host.compress("app.log.1.gz", lines(0, 2_000), "app.log");
     first.faults.aheadMs += 30_000;
-    await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
-    test.expect(first.restarts()).toBe(0);
+    await first.check();
+    test.expect(await first.reportsSkipped()).toBe(false);
     host.backend.isUp = true;
     await host.delivers(2_000);
+    test.expect(await first.reportsSkipped()).toBe(false);
   });
 
   it("lets the collector finish a file that the next one would not find", async (test) => {
@@ -286,13 +287,13 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
   it.for([
     ["the collector holds data in memory", { holdsData: true }],
     ["the supervisor is never restarted", { refusal: "the collector rejects its configuration" }],
-  ] as const)("is reported once if %s", async ([, faults], test) => {
+  ] as const)("is reported if %s", async ([, faults], test) => {
     const { first, resume } = await skipLines(test, "app.log.1.gz", faults);
     resume();
     await first.findsSkip();
     first.faults.aheadMs += 300_000;
     await test.expect.poll(first.reportsSkipped, PATIENT).toBe(true);
-    test.expect([await first.reportsSkipped(), first.restarts()]).toEqual([false, 0]);
+    test.expect(first.restarts()).toBe(0);
   });
 
   async function awaitsReload(test: TestContext) {
@@ -309,13 +310,19 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     return { host, first };
   }
 
-  it("is still repaired by a restart that comes after its report, which is then withdrawn", async (test) => {
-    const { host, first } = await awaitsReload(test);
-    await host.restart();
-    await host.delivers(2_000);
-    await host.is("plain");
-    await test.expect.poll(() => first.seesSafeSave().then(first.reportsRepeated), PATIENT).toBe(true);
-  });
+  it.for(["the same", "a new"])(
+    "is still repaired after its report, which %s updater withdraws",
+    async (which, test) => {
+      const { host, first } = await awaitsReload(test);
+      if (which === "a new") await first.end();
+      const guard = which === "a new" ? host.startGuard({ refusal: "a variable was edited" }) : first;
+      await guard.findsSkip();
+      await host.restart();
+      await host.delivers(2_000);
+      await host.is("plain");
+      await test.expect.poll(() => guard.seesSafeSave().then(guard.reportsRepeated), PATIENT).toBe(true);
+    },
+  );
 
   it("stays reported if its file is deleted before that restart", async (test) => {
     const { host, first } = await awaitsReload(test);
@@ -325,6 +332,52 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     const gone = { receiver: RECEIVER, files: test.expect.arrayContaining([path]) };
     await test.expect.poll(() => first.seesSafeSave().then(() => first.warnings), PATIENT).toContainEqual(gone);
     test.expect(await first.reportsRepeated()).toBe(false);
+  });
+
+  it("is repaired by a returning updater although the queue has drained without a refusal", async (test) => {
+    const host = await startHost(test);
+    const first = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await first.seesSafeSave();
+    await first.end();
+    host.backend.isUp = false;
+    host.write(100, 2_000);
+    await host.refuses();
+    await host.stop("SIGINT");
+    // The next collector gets the file only after it has emptied its queue.
+    host.backend.isUp = true;
+    renameSync(join(host.folder, "app.log"), join(host.folder, "hidden"));
+    await host.start();
+    await host.drains();
+    const next = host.startGuard({ refusal: "not yet" });
+    await next.findsSkip();
+    renameSync(join(host.folder, "hidden"), join(host.folder, "app.log"));
+    next.faults.refusal = undefined;
+    next.faults.aheadMs += 60_000;
+    await host.delivers(2_000);
+  });
+
+  it("is repaired by a returning updater if an earlier restart has used up the pin", async (test) => {
+    const host = await startHost(test);
+    const first = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await first.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(100, 9_000);
+    await host.refuses();
+    await host.is("pinned");
+    await first.end();
+    await host.restart();
+    const dueMs = Date.now() + 6_000;
+    await host.refuses();
+    await eventually("more time than one restart takes", () => Date.now() > dueMs);
+    await host.restart();
+    const next = host.startGuard();
+    await next.restartsCollector();
+    host.backend.isUp = true;
+    await host.delivers(9_000);
   });
 
   it("is reported by an updater that returns after an hour", async (test) => {

@@ -96,7 +96,7 @@ test("skipped lines are added once to a lost queue, which stays when they are re
   const host = must(world.hosts.find(({ config }) => config?.batch === NEW.batch));
   const lost = async () =>
     (await readHostLosses(database.pool, host.uid)).flatMap((it) => it.queues.map((queue) => queue.exporter));
-  await report(host, SKIPPED);
+  for (let times = 0; times < 3; times += 1) await report(host, SKIPPED);
   expect(await lost()).toEqual(["debug", "otlp"]);
   await report(host, { repeatedRuns: [String(host.startedMs)] });
   expect(await lost()).toEqual(["debug"]);

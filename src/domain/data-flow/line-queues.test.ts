@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { readersOfDrainedQueues } from "./line-queues.ts";
 import { queueSettingsOf } from "./queue-settings.ts";
 import { measure, type Baseline } from "./meter.ts";
 import { parseMetrics } from "./prometheus-text.ts";
@@ -139,4 +140,21 @@ test("repeated runs reach the server, without invalid ones", () => {
 test.each(["isBatching", "delaysLines", "keepsLines", "skippedLines"])("%s reaches the server", (flag) => {
   const report = refusalsOf(["otlp"], ["a"], { [flag]: true });
   expect(decodeReport(encodeReport(report))).toEqual(report);
+});
+
+const CAPACITY = 2 ** 27;
+
+test.each([
+  ["has sent a large backlog", 500_000, CAPACITY, ["file_log"]],
+  ["has sent a backlog that cannot have filled it", 500_000, CAPACITY / 2, []],
+  ["was full long ago, and has sent what was in flight", 600, CAPACITY, []],
+])("whose lines may have waited at the start, if the queue %s", (_, inherited, fileBytes, expected) => {
+  const receivers = [
+    { id: "file_log", signal: "logs", accepted: 9_000, refused: 0 },
+    { id: "otlp", signal: "traces", accepted: 9_000_000, refused: 0 },
+  ] as const;
+  const queue = { id: "otlp", signal: "logs", failed: 0, queueSize: 0, queueCapacity: CAPACITY } as const;
+  const reading = { receivers: [...receivers], exporters: [{ ...queue, sent: 9_000 + inherited }] };
+  const { lineFeeds } = queueSettingsOf(configOf());
+  expect(readersOfDrainedQueues(reading, lineFeeds, () => fileBytes)).toEqual(expected);
 });

@@ -2,7 +2,8 @@
  * Whether a log receiver may hold lines that a queue on disk has refused. It offers them again only after a pause, so
  * it can still hold them when the queue has long had room.
  */
-import { isEmpty } from "./queue.ts";
+import { sumOf } from "./ledger.ts";
+import { isEmpty, mayHaveBeenFull } from "./queue.ts";
 import type { ExporterFlow, FlowSummary } from "./summary.ts";
 
 /** An exporter with a queue on disk that a log receiver feeds. */
@@ -49,6 +50,19 @@ export function progressOfReader(
   const taken = receivers.find((it) => it.id === id)?.accepted ?? 0;
   if (refusals.some((it) => it.readers.includes(id) && mayHoldLines(it, uptimeMs))) return { taken, queue: "refusing" };
   return { taken, queue: lineQueues.some((it) => it.readers.includes(id) && it.isFull) ? "full" : "open" };
+}
+
+/** The receivers whose queue may have been full at the collector's start, although it has drained without a refusal. */
+export function readersOfDrainedQueues(
+  { receivers, exporters }: Pick<FlowSummary, "receivers" | "exporters">,
+  queues: readonly LineFeed[],
+  fileBytesOf: (queue: ExporterFlow) => number,
+): string[] {
+  const accepted = sumOf(receivers, (it) => (it.signal === "logs" ? it.accepted : 0));
+  return queues.flatMap(({ id, readers }) => {
+    const it = exporters.find((exporter) => exporter.id === id && exporter.signal === "logs");
+    return it !== undefined && mayHaveBeenFull(it, it.sent + it.failed - accepted, fileBytesOf(it)) ? readers : [];
+  });
 }
 
 /** The counts of a window, from the queues at its start and its end. Refusals that only slow the input are no failures. */

@@ -35,7 +35,7 @@ export type ExporterFlow = Component & {
   delaysLines?: true;
   /** The next collector would read those lines again. */
   keepsLines?: true;
-  /** In one of a run's first reports: the previous collector may have skipped lines, because no pin was in place. */
+  /** In up to three reports of a run: the previous collector may have skipped lines, because no pin was in place. */
   skippedLines?: true;
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;

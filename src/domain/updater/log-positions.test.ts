@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import {
   finishedMsOf,
   followPositions,
+  hasFinished,
   isAsGood,
   knowsFile,
-  MAX_REPEATED,
   mayBeInterrupted,
   mayHaveSkipped,
   noteSave,
@@ -33,7 +33,16 @@ function pinAfter(...steps: Step[]) {
 
 const [full, refusing, gzip] = [{ queue: "full" }, { queue: "refusing" }, { archives: ["a.gz"] }] as const;
 const restarted = { ...refusing, isNewRun: true };
-const far = { ...refusing, taken: MAX_REPEATED + 1 };
+const far = { ...refusing, taken: 50_000_000 };
+/** Refusals from the third reading on. The queue takes lines in the readings that `moves` selects. */
+const refusalsFor = (minutes: number, moves = (_: number) => true): Step[] => {
+  let taken = 0;
+  const later = Array.from({ length: 6 * minutes }, (_, n): Step => [
+    20 + 10 * n,
+    { ...refusing, taken: (taken += Number(moves(n))) },
+  ]);
+  return [[0], [10], ...later];
+};
 
 test.each<[string, Step[], [number, boolean] | undefined]>([
   ["an open queue", [[0], [10]], undefined],
@@ -59,9 +68,12 @@ test.each<[string, Step[], [number, boolean] | undefined]>([
     [10, false],
   ],
   ["a restart, whose counters confirm no earlier save", [[0], [10], [20, { ...full, isNewRun: true }]], [0, true]],
-  ["too many lines since the safe save", [[0], [10], [20, far]], [20, false]],
-  ["too many lines in one poll", [[0], [5], [5, far]], undefined],
-  ["as many lines in a gzip file", [[0], [5, gzip], [5, { ...far, ...gzip }]], [5, false]],
+  ["millions of lines since the safe save", [[0], [10], [20, far]], [0, true]],
+  ["millions of lines in one poll", [[0], [5], [5, far]], [5, true]],
+  ["14 minutes with a slow backend", refusalsFor(14), [0, true]],
+  ["16 minutes with a slow backend", refusalsFor(16), [20, true]],
+  ["31 minutes with a slow backend", refusalsFor(31), [930, true]],
+  ["an hour without a backend, and a minute with it", refusalsFor(61, (n) => n >= 360), [0, true]],
   ["a long read of a gzip file", [[0], [5, gzip]], [5, true]],
   ["a save that may be that of a stop in this file", [[0], [5, gzip], [20, gzip]], [5, true]],
   ["the end of this file", [[0], [5, gzip], [20, gzip], [30, gzip]], undefined],
@@ -97,7 +109,7 @@ test.each([
   ["a few seconds of lines", { savedMs: 2_000, taken: 5, isSafe: true }, true],
   ["a minute of lines", { savedMs: 60_000, taken: 5, isSafe: true }, false],
   ["a rewind to an earlier save", { savedMs: -2_000, taken: 0, isSafe: true }, false],
-  ["too many lines to repeat", { savedMs: 2_000, taken: MAX_REPEATED + 1 }, false],
+  ["an unsafe save", { savedMs: 2_000, taken: 5 }, false],
 ] as const)("whether a pin stays after %s", (_, later, expected) => {
   const pinned = { bytes: new Uint8Array(), savedMs: 0, taken: 0, isSafe: true } as const;
   expect(isAsGood(pinned, { bytes: pinned.bytes, ...later })).toBe(expected);
@@ -157,6 +169,18 @@ test.each(["latin1", "base64"] as const)("a save with first bytes in %s knows on
 });
 
 const [known, unknown] = [Buffer.from("known"), Buffer.from("other")];
+
+test.each([
+  ["an old file", 0, known, 100, true],
+  ["an old file that was moved in", 0, unknown, 100, false],
+  ["a file that was written shortly before the last poll", 50_000, known, 100, false],
+  ["an old file after the first poll", 0, known, undefined, false],
+])("whether a save has finished %s", (_, modifiedMs, head, previousS, expected) => {
+  const earlier: Step[] = previousS === undefined ? [] : [[previousS]];
+  const save = follow([...earlier, [3_600, { bytes: known }]])?.latest;
+  expect(save && hasFinished(save, { modifiedMs, head })).toBe(expected);
+});
+
 const old = { changedMs: 0, head: unknown };
 
 test.each([

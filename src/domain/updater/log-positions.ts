@@ -25,8 +25,10 @@ export type FileReader = {
 
 /** By then, the lines before a saved position have been offered to the queue. */
 const SETTLE_MS = 1_000;
-/** Repeating more would prolong a backlog, in which a rotation can remove far more lines than a stop drops. */
-export const MAX_REPEATED = 1_000_000;
+/** While a queue takes a receiver's lines for this long, earlier lines get about twenty retries, and so get in too. */
+const OVERTAKEN_MS = 900_000;
+/** A file's time may come from another machine's clock, and its last line is read late if it has no line break. */
+const FILE_TIME_SLACK_MS = 60_000;
 /** A receiver with many files has only some of them open, and a new collector has none at first. */
 const REMEMBER_ARCHIVE_MS = 60_000;
 const RENEW_PIN_MS = 30_000;
@@ -55,8 +57,16 @@ export function rewindableReaders(config: unknown): FileReader[] {
   });
 }
 
-/** `taken`: the receiver's count when this save was first seen. `isSafe`: the queues have taken all lines before it. */
-export type Save = { bytes: Uint8Array; savedMs: number; taken: number; isSafe?: true };
+export type Save = {
+  bytes: Uint8Array;
+  savedMs: number;
+  /** The receiver's count when this save was first seen. */
+  taken: number;
+  /** The time of an earlier save. The poll that has made this one began later. */
+  previousMs?: number | undefined;
+  /** The queues have taken all lines before it. */
+  isSafe?: true;
+};
 
 export type Positions = {
   latest: Save;
@@ -66,6 +76,8 @@ export type Positions = {
   /** The gzip files that were open lately. `sinceMs`: the time of the last save before one was first seen. */
   archives: ReadonlyMap<string, { sinceMs: number; seenMs: number }>;
   needsPin: boolean;
+  /** While refusals last, the next save to keep. `movedMs`: how long lines have been taken since, as of `atMs`. */
+  next?: { save: Save; movedMs: number; atMs: number } | undefined;
 };
 
 /** The archives are read first, then the save at `atMs`, and then the metrics. */
@@ -80,15 +92,24 @@ export type PositionReading = Save &
 export function followPositions(before: Positions | undefined, now: PositionReading): Positions {
   const { bytes, savedMs, taken, queue } = now;
   const run = now.isNewRun ? undefined : before;
-  const latest = run?.latest.savedMs === savedMs ? run.latest : { bytes, savedMs, taken };
+  const latest =
+    run?.latest.savedMs === savedMs ? run.latest : { bytes, savedMs, taken, previousMs: run?.latest.savedMs };
   const settled = [latest, run?.latest].find((it) => it !== undefined && now.atMs - it.savedMs >= SETTLE_MS);
-  const best: Save | undefined =
-    settled !== undefined && queue !== "refusing" ? { ...settled, isSafe: true } : (run?.kept ?? inherited(before));
-  const isRecent = (it: Save): boolean => taken - it.taken <= MAX_REPEATED;
-  const kept = best !== undefined && isRecent(best) ? best : latest;
+  const next = queue === "refusing" ? followNext(run, latest, now) : undefined;
+  const isOvertaken = next !== undefined && next.movedMs >= OVERTAKEN_MS;
+  const safe = next === undefined ? settled : isOvertaken ? next.save : undefined;
+  const kept: Save = safe === undefined ? (run?.kept ?? inherited(before) ?? latest) : { ...safe, isSafe: true };
   const archives = followArchives(before, now);
   const readsArchive = (now.isStalled || before?.needsPin === true) && hasUnfinishedArchive({ archives, kept });
-  return { latest, kept, taken, archives, needsPin: readsArchive || (queue !== "open" && isRecent(kept)) };
+  const needsPin = readsArchive || queue !== "open";
+  return { latest, kept, taken, archives, needsPin, next: isOvertaken ? undefined : next };
+}
+
+/** A backend that is always too slow would otherwise make a restart repeat ever more lines. */
+function followNext(run: Positions | undefined, latest: Save, { atMs, taken }: PositionReading): Positions["next"] {
+  if (run?.next === undefined) return { save: latest, movedMs: 0, atMs };
+  const { save, movedMs, atMs: lastMs } = run.next;
+  return { save, movedMs: taken > run.taken ? movedMs + Math.min(atMs - lastMs, RENEW_PIN_MS) : movedMs, atMs };
 }
 
 function followArchives(before: Positions | undefined, now: PositionReading): Positions["archives"] {
@@ -164,6 +185,10 @@ export function knowsFile({ bytes }: Pick<Save, "bytes">, head: Uint8Array): boo
   const saved = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return saved.includes(start) || saved.includes(start.toString("base64"));
 }
+
+/** Whether the receiver had read a file to its end by `save`. `modifiedMs`: when the file was last written. */
+export const hasFinished = (save: Save, { modifiedMs, head }: { modifiedMs: number; head: Uint8Array }): boolean =>
+  modifiedMs < (save.previousMs ?? 0) - FILE_TIME_SLACK_MS && knowsFile(save, head);
 
 /** A new collector counts from zero. An unsafe save may be ahead of the positions that it has started from. */
 export const inherited = (before: Positions | undefined): Save | undefined =>

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { MAX_REPEATED } from "./log-positions.ts";
-import { decideRewind, type RewindFacts } from "./rewind.ts";
+import { decideRewind, MAX_REPEATED, type RewindFacts } from "./rewind.ts";
 
 const save = { bytes: new Uint8Array(), savedMs: 0, taken: -100, isSafe: true } as const;
+const LATE = { nowMs: MAX_REPEATED.afterMs, reportedMs: 300_000 };
 
 test.each<[string, Partial<RewindFacts> & { tries?: number; reportedMs?: number }, string]>([
   ["while a new configuration may be reverted", { nowMs: 29_000 }, "wait"],
@@ -18,7 +18,13 @@ test.each<[string, Partial<RewindFacts> & { tries?: number; reportedMs?: number 
   ["without a pin", { isPinned: false }, "abandon"],
   ["on a full disk", { hasRoom: false }, "abandon"],
   ["with data in memory", { mayRestart: false, nowMs: 0 }, "abandon"],
-  ["with too many lines, counting the previous collector's", { taken: MAX_REPEATED - 99 }, "abandon"],
+  ["on a busy host", { taken: 10 * MAX_REPEATED.lines }, "restart"],
+  ["after an hour on a quiet host", { ...LATE, taken: MAX_REPEATED.lines - 100 }, "restart"],
+  [
+    "after an hour of too many lines, with the previous collector's",
+    { ...LATE, taken: MAX_REPEATED.lines - 99 },
+    "abandon",
+  ],
 ])("a rewind %s", (_, { tries = 0, reportedMs, ...facts }, expected) => {
   const usual = { nowMs: 30_000, taken: 0, isPinned: true, hasRoom: true, mayRestart: true, isUnreported: false };
   expect(decideRewind({ save, sinceMs: 0, tries, reportedMs }, { ...usual, ...facts }).is).toBe(expected);

@@ -2,7 +2,7 @@
  * A restart can come before the pin that it needed. The updater then pins the positions from before that restart, and
  * restarts the collector again, unless something else does so first.
  */
-import { MAX_REPEATED, type Save } from "./log-positions.ts";
+import type { Save } from "./log-positions.ts";
 
 /** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. `reportedMs`: when a loss became possible. */
 export type Rewind = { save: Save; sinceMs: number; tries: number; reportedMs?: number | undefined };
@@ -30,6 +30,8 @@ const REPORT_MS = 300_000;
 const AWAIT_REPORT_MS = 90_000;
 /** Until then, any restart still repeats the lines, such as the reload of an edited variable. */
 const GIVE_UP_MS = 86_400_000;
+/** After an hour, repeating so many lines does more harm than the reported loss of a few. */
+export const MAX_REPEATED = { lines: 1_000_000, afterMs: 3_600_000 } as const;
 /** A search for log files can be slow for a while on a busy machine. That says nothing about the files. */
 const SEARCH_MS = 60_000;
 
@@ -42,7 +44,8 @@ export function decideRewind({ save, sinceMs, tries, reportedMs }: Rewind, facts
   if (!facts.isPinned) return { is: "abandon", reason: "the earlier positions cannot be pinned" };
   if (!facts.mayRestart) return { is: "abandon", reason: "the collector may hold other data in memory" };
   if (!facts.hasRoom) return { is: "abandon", reason: "the storage's disk is full" };
-  if (facts.taken - save.taken > MAX_REPEATED) return { is: "abandon", reason: "too many lines would be repeated" };
+  if (waitedMs >= MAX_REPEATED.afterMs && facts.taken - save.taken > MAX_REPEATED.lines)
+    return { is: "abandon", reason: "too many lines would be repeated" };
   if (waitedMs >= GIVE_UP_MS) return { is: "abandon", reason: "the supervisor could not be restarted" };
   if (waitedMs >= REPORT_MS && reportedMs === undefined) return { is: "report" };
   if (facts.isUnreported && facts.nowMs - (reportedMs ?? sinceMs) < AWAIT_REPORT_MS) return { is: "wait" };

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { systemFiles } from "../disk/files.ts";
-import { createRenewal, leavePositions, resumeFrom, takePositions, type LastReceiver } from "./last-positions.ts";
+import { createRenewal, leavePositions, readPositions, resumeFrom, type LastReceiver } from "./last-positions.ts";
 
-const kept = { bytes: Buffer.from([0, 255, 1]), savedMs: 5, taken: 7, isSafe: true } as const;
+const kept = { bytes: Buffer.from([0, 255, 1]), savedMs: 5, taken: 7, previousMs: 4, isSafe: true } as const;
 const archives = new Map([["1 /a.gz", { sinceMs: 1, seenMs: 2 }]]);
 const receiver: LastReceiver = {
   reader: { id: "file_log", selection: "a" },
@@ -21,12 +21,13 @@ async function stateFolder() {
   return { folder: path, files: systemFiles, log: console };
 }
 
-test("the next updater gets only safe positions, and only once", async () => {
+test("the next updater gets only safe positions, until there are none", async () => {
   const folder = await stateFolder();
   const { isSafe: _, ...unsafe } = kept;
   const other = { ...receiver, positions: { ...receiver.positions, kept: unsafe } };
   await leavePositions(folder, { ...left, receivers: [other, receiver] });
-  expect(await takePositions(folder)).toEqual(left);
+  expect([await readPositions(folder), await readPositions(folder)]).toEqual([left, left]);
+  await leavePositions(folder, { ...left, receivers: [other] });
   expect(await readdir(folder.folder)).toEqual([]);
 });
 
@@ -41,7 +42,7 @@ test.each([
   const later = { ...left, readMs: left.readMs + laterMs, receivers: [{ ...receiver, isRewinding }] };
   await renew(left, "a");
   await renew(later, run);
-  expect(await takePositions(folder)).toEqual(isRenewed ? later : left);
+  expect(await readPositions(folder)).toEqual(isRenewed ? later : left);
 });
 
 const [HOUR, REPAIRED, REPEATED] = [3_600_000, { earlier: [receiver] }, { skips: [{ id: "file_log", save: kept }] }];
@@ -60,5 +61,14 @@ test.each([
   ["a reboot, and an hour without an updater", true, { now: HOUR, boot: 9_000, start: HOUR }, REPORTED],
 ])("what the positions mean after %s", (_, isShutdown, { now, boot, start }, expected) => {
   const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start };
-  expect(resumeFrom({ ...left, isShutdown }, times)).toEqual(expected);
+  const { earlier, skips } = resumeFrom({ ...left, isShutdown }, times);
+  expect({ earlier: earlier?.map(({ unwatchedMs: _, ...it }) => it), skips }).toEqual(expected);
+});
+
+test.each([
+  [false, left.readMs],
+  [true, left.readMs + HOUR + 60_000],
+])("after a reboot that was a shutdown (%s), collectors were unwatched from %d", (isShutdown, unwatchedMs) => {
+  const times = { nowMs: left.readMs + HOUR + 9_000, bootMs: left.readMs + HOUR, uptimeMs: 1_000 };
+  expect(resumeFrom({ ...left, isShutdown }, times).earlier).toMatchObject([{ unwatchedMs }]);
 });

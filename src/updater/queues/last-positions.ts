@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
-import type { Receiver, Skip } from "./skipped-lines.ts";
+import { JUST_STARTED_MS, type Receiver, type Skip } from "./skipped-lines.ts";
 
 /** `isRewinding`: the lines since its kept save have yet to be repeated. */
 export type LastReceiver = Receiver & { isRewinding: boolean };
@@ -21,7 +21,7 @@ const Stored = z.object({
     z.object({
       reader: z.object({ id: z.string(), selection: z.string() }),
       file: z.object({ link: z.string(), path: z.string(), inode: z.number() }),
-      kept: z.object({ bytes: z.base64(), savedMs: z.number(), taken: z.number() }),
+      kept: z.object({ bytes: z.base64(), savedMs: z.number(), taken: z.number(), previousMs: z.number().optional() }),
       taken: z.number(),
       archives: z.array(z.tuple([z.string(), z.object({ sinceMs: z.number(), seenMs: z.number() })])),
       needsPin: z.boolean(),
@@ -43,21 +43,20 @@ export function createRenewal(folder: StateFolder): (left: LastPositions, run: s
 
 export async function leavePositions(folder: StateFolder, { receivers, ...left }: LastPositions): Promise<void> {
   const safe = receivers.flatMap(({ reader, file, isRewinding, positions: { kept, taken, archives, needsPin } }) => {
-    const save = { bytes: Buffer.from(kept.bytes).toString("base64"), savedMs: kept.savedMs, taken: kept.taken };
+    const { isSafe, bytes, ...counts } = kept;
+    const save = { ...counts, bytes: Buffer.from(bytes).toString("base64") };
     const { id, selection } = reader;
-    return kept.isSafe
+    return isSafe
       ? { reader: { id, selection }, file, kept: save, taken, archives: [...archives], needsPin, isRewinding }
       : [];
   });
-  if (safe.length === 0) return;
+  if (safe.length === 0) return await folder.files.remove(join(folder.folder, STATE_FILE));
   await writeState(folder, STATE_FILE, { ...left, receivers: safe } satisfies z.input<typeof Stored>);
 }
 
-/** Removes the file, because this updater will know newer positions. */
-export async function takePositions(folder: StateFolder): Promise<LastPositions | undefined> {
+export async function readPositions(folder: StateFolder): Promise<LastPositions | undefined> {
   const read = await readState(folder, STATE_FILE, Stored);
   if (read.state !== "ok") return undefined;
-  await folder.files.remove(join(folder.folder, STATE_FILE));
   const { receivers, ...left } = read.value;
   return {
     ...left,
@@ -79,8 +78,10 @@ export function resumeFrom(
     return { skips: rewinding.map(({ reader, positions }) => ({ id: reader.id, save: positions.kept })) };
   }
   // No collector runs while the machine is off.
-  const aloneSinceMs = bootMs > left.readMs && left.isShutdown ? bootMs : left.readMs;
-  return { earlier: nowMs - aloneSinceMs <= USABLE_MS ? left.receivers : left.receivers.map(outdated) };
+  const wasOff = bootMs > left.readMs && left.isShutdown;
+  const unwatchedMs = wasOff ? bootMs + JUST_STARTED_MS : left.readMs;
+  const earlier = left.receivers.map((it) => ({ ...it, unwatchedMs }));
+  return { earlier: nowMs - (wasOff ? bootMs : left.readMs) <= USABLE_MS ? earlier : earlier.map(outdated) };
 }
 
 /** Such positions still show a skip, but are not pinned. */

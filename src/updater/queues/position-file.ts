@@ -68,6 +68,9 @@ export function findOpen(descriptors: readonly Descriptor[], name: string): Open
   return it && found?.isFile() ? { link: it.link, path: it.path.replace(DELETED, ""), inode: found.ino } : undefined;
 }
 
+export const sizeOf = (descriptors: readonly Descriptor[], name: string): number =>
+  statOf(findOpen(descriptors, name)?.link ?? "")?.size ?? 0;
+
 /**
  * Undefined if the file is closed, too large, or changes meanwhile. Its format stays valid after each write. The collector
  * can replace a descriptor at any moment, so the file must belong to `owner`, who gets its bytes.
@@ -94,6 +97,9 @@ export function pinStateOf({ path, inode }: OpenFile): "plain" | "pinned" | "lef
   if (statOf(path)?.ino === inode) return live === undefined ? "plain" : "leftover";
   return live?.ino === inode ? "pinned" : "elsewhere";
 }
+
+/** When the collector before a `leftover` pin last saved. */
+export const releasedMsOf = ({ path }: OpenFile): number => statOf(path + LIVE)?.mtimeMs ?? 0;
 
 type Write = (file: OpenFile, positions: Uint8Array, deps: ShellDeps) => Promise<void>;
 const writer =

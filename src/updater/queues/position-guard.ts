@@ -1,7 +1,12 @@
 /** Pins the file receivers' positions when `src/domain/updater/log-positions.ts` says so. It needs no server. Linux only. */
 import { once } from "node:events";
 import { uptime } from "node:os";
-import { followLineQueues, progressOfReader, type LineQueue } from "../../domain/data-flow/line-queues.ts";
+import {
+  followLineQueues,
+  progressOfReader,
+  readersOfDrainedQueues,
+  type LineQueue,
+} from "../../domain/data-flow/line-queues.ts";
 import { isSameRun, type TimedReading } from "../../domain/data-flow/meter.ts";
 import { isLong } from "../../domain/data-flow/queue.ts";
 import { FLOW_TIMING, type ExporterFlow, type FlowSummary } from "../../domain/data-flow/summary.ts";
@@ -14,13 +19,14 @@ import {
   type FileReader,
   type Save,
 } from "../../domain/updater/log-positions.ts";
+import { queueFileName } from "../../domain/updater/sender-config.ts";
 import type { StateFolder } from "../disk/state-file.ts";
 import type { CollectorWatch } from "../host/collector-watch.ts";
 import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
-import { createRenewal, leavePositions, resumeFrom, takePositions, type LastPositions } from "./last-positions.ts";
+import { createRenewal, leavePositions, readPositions, resumeFrom, type LastPositions } from "./last-positions.ts";
 import { findMissing, isArchive, joinLogs, openLogsOf, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
@@ -31,11 +37,13 @@ import {
   readSave,
   reserve,
   reservedBytes,
+  sizeOf,
   statOf,
   unpin,
   type OpenFile,
 } from "./position-file.ts";
-import { Rewinds, type Pin, type Pinned, type Restart, type RewindDeps } from "./rewinds.ts";
+import { Repairs, type Pin, type Pinned } from "./repairs.ts";
+import { Rewinds, type Restart, type RewindDeps } from "./rewinds.ts";
 import { NO_NEWS } from "./skip-reports.ts";
 import { SkippedLines, type Receiver } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
@@ -66,6 +74,7 @@ export class PositionGuard {
   private open: OpenFile[] = [];
   private readonly search: Search;
   private readonly skipped: SkippedLines;
+  private readonly repairs: Repairs;
   private readonly rewinds: Rewinds;
   private readonly renew: ReturnType<typeof createRenewal>;
   private readMs: number;
@@ -85,13 +94,16 @@ export class PositionGuard {
     this.readMs = deps.clock.monotonicMs();
     this.search = createSearch(deps.clock);
     this.skipped = new SkippedLines(createSearch(deps.clock));
-    this.rewinds = new Rewinds(deps, createSearch(deps.clock));
+    const search = createSearch(deps.clock);
+    this.repairs = new Repairs(deps.folder, search);
+    this.rewinds = new Rewinds(deps, search, this.repairs);
     this.renew = createRenewal(deps.folder);
   }
 
   /** Call before the first check. Never throws. */
   async load(): Promise<void> {
-    this.left = await takePositions(this.deps.folder).catch(this.warn);
+    this.left = await readPositions(this.deps.folder).catch(this.warn);
+    await this.repairs.load().catch(this.warn);
   }
 
   /** Call when the effective configuration is written, which usually happens between two collectors. */
@@ -110,7 +122,8 @@ export class PositionGuard {
     end();
     await this.checking;
     const isShutdown = this.followed.length > 0 && (await this.deps.isShuttingDown?.()) === true;
-    if (!this.skipped.isUndecided())
+    const isUnread = this.left !== undefined && this.readers.length > 0;
+    if (!isUnread && !this.skipped.isUndecided())
       await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown }).catch(this.warn);
     await this.rewinds.stop();
   }
@@ -122,7 +135,8 @@ export class PositionGuard {
     const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.search(() => this.findsPinnedLogs()));
     // The collector may have been replaced since the summary.
     const isCurrent = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0);
-    const { skipped, repeatedRuns } = isCurrent ? this.rewinds.reports.take(summary.run) : NO_NEWS;
+    const { skipped, repeatedRuns } = isCurrent ? this.repairs.reports.take(summary.run) : NO_NEWS;
+    await this.repairs.store().catch(this.warn);
     const exporters = summary.exporters.map((it): ExporterFlow => {
       const readers = this.last?.refusals.find(({ id }) => id === it.id && it.signal === "logs")?.readers;
       const keeps = areKept && it.delaysLines && readers?.every((id) => this.keepsLinesOf(id));
@@ -239,7 +253,8 @@ export class PositionGuard {
       return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };
     });
     if (isNewRun) {
-      this.skipped.noteStart(this.followed, known, times);
+      const drained = readersOfDrainedQueues(reading, counted, (it) => sizeOf(files, queueFileName(it)));
+      this.skipped.noteStart(this.followed, known, { ...times, drained });
       this.rewinds.noteStart(this.followed);
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
@@ -249,6 +264,7 @@ export class PositionGuard {
     const logs = openLogsOf(this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(pid) : []);
     for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
     await this.rewinds.advance(this.followed, logs);
+    await this.repairs.store().catch(this.warn);
     // Until a restart is cleared, the next updater needs the positions from before it.
     if (!this.skipped.isUndecided()) await this.renew(this.lastPositions(), run).catch(this.warn);
 

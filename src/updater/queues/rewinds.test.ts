@@ -1,24 +1,30 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { fileReceiverOf } from "../../domain/data-flow/components.ts";
 import { systemClock } from "../clock.ts";
+import { systemFiles } from "../disk/files.ts";
 import type { Search } from "./briefly.ts";
+import { Repairs } from "./repairs.ts";
 import { Rewinds } from "./rewinds.ts";
 
-const save = { bytes: Buffer.alloc(0), savedMs: 5, taken: 0, isSafe: true } as const;
+const save = { bytes: Buffer.from("older\n"), savedMs: 5, previousMs: 3_600_000, taken: 0, isSafe: true } as const;
 
 /** A skip that was found at time 0. `check` says whether its searches end in time. */
 function findSkip() {
   const folder = mkdtempSync(join(tmpdir(), "myriarch-rewinds-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const path = join(folder, "app.log");
-  writeFileSync(path, "first\n");
-  const files = fileReceiverOf({ include: [path] });
+  const [path, storage] = [join(folder, "app.log"), join(folder, "receiver_filelog_")];
+  writeFileSync(path, "first\nsecond\n");
+  writeFileSync(`${path}.7`, "older\n");
+  utimesSync(`${path}.7`, 1, 1);
+  writeFileSync(storage, "");
+  const files = fileReceiverOf({ include: [`${path}*`] });
   const receiver = {
     reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, files },
-    file: { link: "/proc/1/fd/3", path: folder, inode: 9 },
+    file: { link: "/proc/1/fd/3", path: storage, inode: statSync(storage).ino },
     positions: { latest: save, kept: save, taken: 0, archives: new Map(), needsPin: true },
     isBehind: false,
     pin: { save, logs: new Map() },
@@ -27,15 +33,39 @@ function findSkip() {
   const search: Search = (work) => work().then((found) => (isInTime ? found : undefined));
   const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
   const clock = { ...systemClock, monotonicMs: () => nowMs };
-  const rewinds = new Rewinds({ clock, log, mayRestart: async () => true }, search);
-  rewinds.start(async () => void (restarts += 1));
+  const startUpdater = () => {
+    const repairs = new Repairs({ folder, files: systemFiles, log }, search);
+    const rewinds = new Rewinds({ clock, log, mayRestart: async () => true }, search, repairs);
+    rewinds.start(async () => void (restarts += 1));
+    return { repairs, rewinds };
+  };
+  let { repairs, rewinds } = startUpdater();
   rewinds.add({ id: "file_log", save });
   const check = async (atMs: number, outcome: "ends" | "is late") => {
     [nowMs, isInTime] = [atMs, outcome === "ends"];
     await rewinds.advance([receiver], new Map());
-    return { restarts, isReported: rewinds.reports.take("run").skipped.length > 0 };
+    return { restarts, isReported: repairs.reports.take(`run at ${atMs}`).skipped.length > 0 };
   };
-  return { path, check };
+  return {
+    path,
+    check,
+    restartUpdater: async () => {
+      await repairs.store();
+      ({ repairs, rewinds } = startUpdater());
+      await repairs.load();
+    },
+    restartCollector: (from: "the pin" | "its own positions") => {
+      if (from === "the pin") writeFileSync(`${storage}.myriarch-live`, "");
+      rewinds.noteStart([receiver]);
+    },
+    /** Returns the runs whose reports are withdrawn. */
+    catchUp: async () => {
+      isInTime = true;
+      const positions = { ...receiver.positions, kept: { ...save, savedMs: 6 }, needsPin: false };
+      await rewinds.advance([{ ...receiver, positions }], new Map());
+      return repairs.reports.take("last").repeatedRuns;
+    },
+  };
 }
 
 test("a slow search delays the second restart, and is no loss", async () => {
@@ -46,12 +76,14 @@ test("a slow search delays the second restart, and is no loss", async () => {
   expect(await check(91_000, "ends")).toEqual({ restarts: 1, isReported: false });
 });
 
-test("searches that are slow for a minute are reported, and the restart follows", async () => {
-  const { check } = findSkip();
+test("searches that are slow for a minute are reported until the lines are repeated", async () => {
+  const { check, restartCollector, catchUp } = findSkip();
   await check(0, "ends");
   await check(30_000, "is late");
   expect(await check(90_000, "is late")).toEqual({ restarts: 0, isReported: true });
   expect(await check(92_000, "is late")).toEqual({ restarts: 1, isReported: false });
+  restartCollector("the pin");
+  expect(await catchUp()).toEqual(["run at 90000"]);
 });
 
 test("a deleted file is reported although the first listing was slow", async () => {
@@ -60,3 +92,40 @@ test("a deleted file is reported although the first listing was slow", async () 
   rmSync(path);
   expect(await check(30_000, "ends")).toEqual({ restarts: 0, isReported: true });
 });
+
+const compress = (path: string, text: string) => (writeFileSync(`${path}.1.gz`, gzipSync(text)), rmSync(path));
+const refill = (path: string) => writeFileSync(path, "third\nfourth\nfifth\n");
+
+test.each([
+  ["is compressed", (path: string) => compress(path, "first\nsecond\n"), false],
+  ["is compressed without its end", (path: string) => compress(path, "first\nsecond"), true],
+  ["gives way to another archive", (path: string) => compress(path, "other\nlonger\nlines\n"), true],
+  ["is copied and truncated", (path: string) => (copyFileSync(path, `${path}.1`), refill(path)), false],
+  ["is truncated, and grows again", refill, true],
+  ["outlasts an old file that was read", (path: string) => rmSync(`${path}.7`), false],
+])("whether a loss is reported if the file %s", async (_, rotate, isReported) => {
+  const { path, check } = findSkip();
+  await check(0, "ends");
+  rotate(path);
+  expect(await check(30_000, "ends")).toEqual({ restarts: Number(!isReported), isReported });
+});
+
+test.each([
+  ["the pin", false, ["run at 300000"]],
+  ["the pin", true, []],
+  ["its own positions", false, []],
+] as const)(
+  "what later updaters withdraw after a start from %s, with a deleted file: %s",
+  async (from, isDeleted, runs) => {
+    const { path, check, restartUpdater, restartCollector, catchUp } = findSkip();
+    await check(0, "ends");
+    expect(await check(300_000, "ends")).toEqual({ restarts: 0, isReported: true });
+    await restartUpdater();
+    if (isDeleted) rmSync(path);
+    restartCollector(from);
+    await restartUpdater();
+    expect(await catchUp()).toEqual(runs);
+    restartCollector("the pin");
+    expect(await catchUp()).toEqual(runs);
+  },
+);

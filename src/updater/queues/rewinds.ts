@@ -1,12 +1,12 @@
 /** Repeats the lines that a restart may have skipped, as `src/domain/updater/rewind.ts` decides, or else reports them. */
-import type { FileReader, Positions, Save } from "../../domain/updater/log-positions.ts";
+import type { Positions } from "../../domain/updater/log-positions.ts";
 import { decideRewind, isSearchOverdue, type Rewind } from "../../domain/updater/rewind.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, joinLogs, listLogs, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
-import { hasRoom, pinStateOf } from "./position-file.ts";
-import { SkipReports, type SkipReport } from "./skip-reports.ts";
+import { findMissing, somePaths, type OpenLogs } from "./open-logs.ts";
+import { hasRoom } from "./position-file.ts";
+import { GONE, type Pinned, type Repairs } from "./repairs.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
 export type RewindDeps = {
@@ -17,46 +17,32 @@ export type RewindDeps = {
 };
 /** Restarts the supervisor, or returns the reason not to. */
 export type Restart = () => Promise<string | undefined>;
-/** `logs`: the files that the collector has had open since the pin. */
-export type Pin = { save: Save; logs: OpenLogs };
-/** `isBehind`: it is stalled, or its queue has no room. */
-export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
 type Pending = Rewind &
   Pick<Skip, "archives"> & {
-    report?: SkipReport;
-    /** Its receiver at the last check. */
-    last?: Pinned;
-    /** The receiver's files at the first check. A collector has none of them open at first, and then only one batch. */
-    listed?: OpenLogs | undefined;
-    hasLostFile?: true;
+    hasBegun?: true;
+    /** It was reported that its files are missing, or cannot be searched. */
+    mayLackFile?: true;
     /** Since when no search for its files has ended in time. */
     searchingMs?: number | undefined;
   };
-/** A reported skip whose lines the running collector reads again. `logs`: the files that have them. */
-type Repair = { report: SkipReport; savedMs: number; selection: string; logs: OpenLogs };
 
 const REFUSED = "log lines may be missing until the collector restarts; run `myrctl reload` when its queue has room";
 const BEHIND = "log lines may be missing; the updater restarts the collector after it has finished a rotated file";
-const GONE = "a log file with skipped lines may be gone";
 const UNSEARCHED = "log lines may be missing; searches for log files keep timing out; check the load and the mounts";
 
-/** The files that can have skipped lines. */
-const logsOf = ({ archives, listed = new Map(), last }: Pending): OpenLogs =>
-  archives ?? joinLogs([...listed, ...(last?.pin?.logs ?? [])]);
-
 export class Rewinds {
-  readonly reports = new SkipReports();
   private readonly deps: RewindDeps;
   private readonly search: Search;
+  private readonly repairs: Repairs;
   /** By the receiver's ID. */
   private readonly pending = new Map<string, Pending>();
-  private readonly repairs = new Map<string, Repair>();
   private restart: Restart | undefined;
   private restarting: Promise<void> | undefined;
 
-  constructor(deps: RewindDeps, search: Search) {
+  constructor(deps: RewindDeps, search: Search, repairs: Repairs) {
     this.deps = deps;
     this.search = search;
+    this.repairs = repairs;
   }
 
   start(restart: Restart): void {
@@ -70,19 +56,7 @@ export class Rewinds {
 
   /** Call before the new collector's positions are pinned. If it has not started from the pin, the skip is found again. */
   noteStart(receivers: readonly Pinned[]): void {
-    for (const { reader, file } of receivers) {
-      const rewind = this.pending.get(reader.id);
-      if (rewind?.report === undefined || rewind.hasLostFile || (rewind.archives ?? rewind.listed) === undefined)
-        continue;
-      const { report, save, last } = rewind;
-      if (last?.file.path === file.path && pinStateOf(file) === "leftover")
-        this.repairs.set(reader.id, {
-          report,
-          savedMs: save.savedMs,
-          selection: last.reader.selection,
-          logs: logsOf(rewind),
-        });
-    }
+    this.repairs.noteStart(receivers);
     this.pending.clear();
   }
 
@@ -90,7 +64,6 @@ export class Rewinds {
     const { clock, log } = this.deps;
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
-    this.repairs.delete(id);
     if (save === undefined) return this.abandon(id, "no earlier positions are known");
     this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0 });
   }
@@ -108,13 +81,14 @@ export class Rewinds {
   async advance(receivers: readonly Pinned[], open: OpenLogs): Promise<void> {
     for (const it of receivers) {
       const { reader, file, positions, pin } = it;
-      await this.confirmRepair(it);
       const rewind = this.pending.get(reader.id);
-      if (rewind === undefined) continue;
-      // A late result counts too. No other search starts before it.
-      if ((rewind.last ?? rewind.archives) === undefined)
-        await this.search(async () => (rewind.listed = await listLogs(reader.files)));
-      rewind.last = it;
+      if (rewind === undefined) {
+        await this.repairs.confirm(it);
+        continue;
+      }
+      if (!rewind.hasBegun) this.repairs.begin(it, rewind.save, rewind.archives);
+      rewind.hasBegun = true;
+      await this.repairs.list(it, rewind.save);
       if (this.restarting !== undefined) continue;
       const step = decideRewind(rewind, {
         mayRestart: await this.deps.mayRestart(),
@@ -122,7 +96,7 @@ export class Rewinds {
         taken: positions.taken,
         isPinned: pin !== undefined,
         hasRoom: hasRoom(file),
-        isUnreported: rewind.report !== undefined && rewind.report.run === undefined,
+        isUnreported: this.repairs.reports.isUnsent(reader.id),
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
       if (step.is === "report") this.report(reader.id, {}, rewind.tries > 0 ? REFUSED : BEHIND);
@@ -130,42 +104,22 @@ export class Rewinds {
     }
   }
 
-  /** Withdraws the report when the receiver has caught up, if its files are still there. */
-  private async confirmRepair({ reader, positions: { kept, needsPin }, isBehind }: Pinned): Promise<void> {
-    const repair = this.repairs.get(reader.id);
-    if (
-      repair?.selection !== reader.selection ||
-      needsPin ||
-      isBehind ||
-      !kept.isSafe ||
-      kept.savedMs <= repair.savedMs
-    )
-      return;
-    const missing = await this.search(() => findMissing(repair.logs, reader.files, kept));
-    if (missing === undefined) return;
-    this.repairs.delete(reader.id);
-    if (missing.length > 0) return this.deps.log.warn({ receiver: reader.id, files: somePaths(missing) }, GONE);
-    this.reports.withdraw(repair.report);
-    this.deps.log.info({ receiver: reader.id }, "the collector has repeated the skipped log lines");
-  }
-
   /** A missing file does not cancel the restart, which still repeats the other files and rotated copies. */
-  private async isReady({ reader, pin, isBehind }: Pinned, rewind: Pending, open: OpenLogs): Promise<boolean> {
-    const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
-      this.search(() => findMissing(logs, reader.files, rewind.save));
-    const skipped = rewind.hasLostFile ? [] : await missingOf(logsOf(rewind));
+  private async isReady(it: Pinned, rewind: Pending, open: OpenLogs): Promise<boolean> {
+    const { reader, pin, isBehind } = it;
+    const skipped = rewind.mayLackFile ? [] : await this.repairs.findMissing(it, rewind.save);
     const nowMs = this.deps.clock.monotonicMs();
     rewind.searchingMs = skipped === undefined ? (rewind.searchingMs ?? nowMs) : undefined;
     if (rewind.searchingMs !== undefined && !isSearchOverdue(rewind.searchingMs, nowMs)) return false;
     if (skipped?.length !== 0) {
-      rewind.hasLostFile = true;
+      rewind.mayLackFile = true;
       this.report(reader.id, { files: somePaths(skipped) }, skipped === undefined ? UNSEARCHED : GONE);
       return false;
     }
-    const missing = await missingOf(pin?.logs);
+    const missing = await this.search(() => findMissing(pin?.logs ?? new Map(), reader.files, rewind.save));
     // Only this collector can still read the rest of a missing file.
-    const inodes = new Set([...open.values()].map((it) => it.inode));
-    return missing?.length === 0 || (!isBehind && !missing?.some((it) => inodes.has(it.inode)));
+    const inodes = new Set([...open.values()].map((log) => log.inode));
+    return missing?.length === 0 || (!isBehind && !missing?.some((log) => inodes.has(log.inode)));
   }
 
   has({ reader }: Receiver): boolean {
@@ -188,14 +142,14 @@ export class Rewinds {
   /** Reports a possible loss to the server, once for each skip. */
   private report(id: string, fields: object, message: string): void {
     const rewind = this.pending.get(id);
-    const report = rewind?.report ?? this.reports.add(id);
-    if (rewind !== undefined)
-      [rewind.report, rewind.reportedMs] = [report, rewind.reportedMs ?? this.deps.clock.monotonicMs()];
+    if (rewind?.reportedMs === undefined) this.repairs.reports.add(id);
+    if (rewind !== undefined) rewind.reportedMs ??= this.deps.clock.monotonicMs();
     this.deps.log.warn({ receiver: id, ...fields }, message);
   }
 
   private abandon(id: string, reason: string): void {
     this.report(id, { reason }, "cannot repeat the log lines that may have been skipped");
     this.pending.delete(id);
+    this.repairs.giveUp(id);
   }
 }

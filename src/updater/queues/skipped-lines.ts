@@ -14,7 +14,7 @@ import { isSearchOverdue } from "../../domain/updater/rewind.ts";
 import type { Search } from "./briefly.ts";
 import { findInterrupted, listBatchedArchives } from "./find-archives.ts";
 import { logOf, type OpenLogs } from "./open-logs.ts";
-import { pinStateOf, reservedBytes, type OpenFile } from "./position-file.ts";
+import { pinStateOf, releasedMsOf, reservedBytes, type OpenFile } from "./position-file.ts";
 
 export type Receiver = {
   reader: Pick<FileReader, "id" | "selection">;
@@ -25,20 +25,29 @@ export type Receiver = {
   savesMs?: readonly number[];
   /** Its collector has saved nothing later. */
   closedMs?: number | undefined;
+  /** From then on, collectors may have come and gone while no updater ran. */
+  unwatchedMs?: number;
 };
 /** `save`: safe positions from before the restart. `archives`: the only files with skipped lines, if that is known. */
 export type Skip = { id: string; save: Save | undefined; archives?: OpenLogs | undefined };
-type Suspect = { id: string; before: Positions | undefined };
+type Suspect = { id: string; before: Positions | undefined; hasDrained: boolean };
+/** `nowMs`: a wall-clock time after the uptime was read. `drained`: the receivers whose queue may have been full. */
+type Start = { nowMs: number; uptimeMs: number; drained?: readonly string[] };
 
 /** After a reboot, the updater starts about when the collector does. */
-const JUST_STARTED_MS = 60_000;
+export const JUST_STARTED_MS = 60_000;
 /** By then, a new collector has met what interrupted the one before it. */
 const EVIDENCE_MS = 5_000;
 
+/** A restart is faster. In a longer gap, another collector may have used up the pin. */
+const GAP_MS = 5_000;
+
 /** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
-function isUnpinnedRestart(file: OpenFile, before: OpenFile | undefined, uptimeMs: number): boolean {
-  const isRestart = before !== undefined || (uptimeMs < JUST_STARTED_MS && reservedBytes(file) > 0);
-  return isRestart && (before?.inode === file.inode || pinStateOf(file) === "plain");
+function isUnpinnedRestart(file: OpenFile, before: Receiver | undefined, { nowMs, uptimeMs }: Start): boolean {
+  if (before === undefined)
+    return uptimeMs < JUST_STARTED_MS && reservedBytes(file) > 0 && pinStateOf(file) === "plain";
+  const hasGap = nowMs - uptimeMs - Math.max(before.unwatchedMs ?? Infinity, releasedMsOf(file)) > GAP_MS;
+  return before.file.inode === file.inode || pinStateOf(file) === "plain" || hasGap;
 }
 
 const selectionOf = (all: readonly Receiver[]): string => all.map(({ reader }) => reader.selection).join();
@@ -54,18 +63,17 @@ export class SkippedLines {
     this.search = search;
   }
 
-  /** Call before the new collector's positions are pinned. `nowMs`: a wall-clock time after its uptime was read. */
-  noteStart(
-    now: readonly (Receiver & { reader: FileReader })[],
-    earlier: readonly Receiver[],
-    { nowMs, uptimeMs }: { nowMs: number; uptimeMs: number },
-  ): void {
+  /** Call before the new collector's positions are pinned. */
+  noteStart(now: readonly (Receiver & { reader: FileReader })[], earlier: readonly Receiver[], start: Start): void {
+    const { nowMs, uptimeMs, drained = [] } = start;
     // A collector that ran too briefly to clear a restart has already saved what that skipped.
     const undecided = this.suspects;
     this.suspects = now.flatMap(({ reader: { id }, file }) => {
       const before = earlier.find((it) => it.file.path === file.path);
       const older = before && undecided.find((it) => it.id === id);
-      return older ?? (isUnpinnedRestart(file, before?.file, uptimeMs) ? { id, before: before?.positions } : []);
+      // An updater that was running has seen the queue itself.
+      const hasDrained = before?.unwatchedMs !== undefined && drained.includes(id);
+      return older ?? (isUnpinnedRestart(file, before, start) ? { id, before: before?.positions, hasDrained } : []);
     });
     this.folders = { readers: now.map((it) => it.reader), sinceMs: uptimeMs };
     const stop = this.stop ?? {
@@ -85,10 +93,10 @@ export class SkippedLines {
     const search = (): Promise<OpenLogs | undefined> => this.findArchives(open).catch(() => undefined);
     const archives = this.isUndecided() ? await this.search(search) : undefined;
     const isOverdue = archives === undefined && isSearchOverdue(this.folders.sinceMs, uptimeMs);
-    const skips = this.suspects.flatMap(({ id, before }): Skip | [] => {
+    const skips = this.suspects.flatMap(({ id, before, hasDrained }): Skip | [] => {
       const skip = { id, save: inherited(before) };
       const seen = (before === undefined ? [] : unfinishedArchives(before)).map((it) => [it, logOf(it)] as const);
-      if (isOverdue || mayHaveSkipped(before, progressOf(id))) return skip;
+      if (isOverdue || hasDrained || mayHaveSkipped(before, progressOf(id))) return skip;
       if (archives === undefined) return seen.length > 0 ? skip : [];
       return archives.size + seen.length > 0 ? { ...skip, archives: new Map([...archives, ...seen]) } : [];
     });

@@ -37,7 +37,9 @@ const { include } = fragments.find(({ name }: { name: string }) => name === "log
 
 type Export = { resourceLogs: { scopeLogs: { logRecords: { body: { stringValue: string } }[] }[] }[] };
 const linesIn = ({ resourceLogs }: Export) =>
-  resourceLogs.flatMap((it) => it.scopeLogs.flatMap(({ logRecords }) => logRecords.map(({ body }) => body.stringValue)));
+  resourceLogs.flatMap((it) =>
+    it.scopeLogs.flatMap(({ logRecords }) => logRecords.map(({ body }) => body.stringValue)),
+  );
 
 async function startBackend(test: TestContext) {
   const backend = { isUp: true, lines: [] as string[], endpoint: "" };

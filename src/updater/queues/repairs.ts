@@ -1,0 +1,141 @@
+/** Follows skipped lines until the collector has read them again, also across restarts of the updater. */
+import { z } from "zod";
+import type { FileReader, Save } from "../../domain/updater/log-positions.ts";
+import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
+import type { Search } from "./briefly.ts";
+import { findMissing, listUnfinished, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { pinStateOf } from "./position-file.ts";
+import { SkipReports, StoredReports } from "./skip-reports.ts";
+import type { Receiver } from "./skipped-lines.ts";
+
+/** `logs`: the files that the collector has had open since the pin. */
+export type Pin = { save: Save; logs: OpenLogs };
+/** `isBehind`: it is stalled, or its queue has no room. */
+export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
+
+const STATE_FILE = "skipped-lines.json";
+export const GONE = "a log file with skipped lines may be gone";
+
+const Log = z.object({
+  path: z.string(),
+  inode: z.string().optional(),
+  offset: z.number(),
+  start: z.object({ length: z.number(), sha256: z.string() }).optional(),
+});
+const Logs = z.array(z.tuple([z.string(), Log]));
+const Repair = z.object({
+  /** The storage file, and what the receiver looked for. */
+  path: z.string(),
+  selection: z.string(),
+  savedMs: z.number(),
+  /** The files that can have skipped lines. */
+  logs: Logs,
+  /** Until the receiver's files are listed: those that the collector had open. It has only one batch of them open. */
+  opened: Logs.optional(),
+  /** A collector has started from the pin. */
+  isRepeating: z.boolean(),
+});
+type Repair = z.infer<typeof Repair>;
+const Stored = z.object({ repairs: z.array(z.tuple([z.string(), Repair])), reports: StoredReports });
+
+export class Repairs {
+  readonly reports = new SkipReports();
+  private readonly folder: StateFolder;
+  private readonly search: Search;
+  /** By the receiver's ID. */
+  private all = new Map<string, Repair>();
+  private stored = JSON.stringify(this.state());
+  private storing = Promise.resolve();
+
+  constructor(folder: StateFolder, search: Search) {
+    this.folder = folder;
+    this.search = search;
+  }
+
+  async load(): Promise<void> {
+    const read = await readState(this.folder, STATE_FILE, Stored);
+    if (read.state !== "ok") return;
+    [this.all, this.reports.state] = [new Map(read.value.repairs), read.value.reports];
+    this.stored = JSON.stringify(this.state());
+  }
+
+  /** Writes only after a change, and one write at a time. */
+  store(): Promise<void> {
+    const write = async (): Promise<void> => {
+      const text = JSON.stringify(this.state());
+      if (text !== this.stored) await writeState(this.folder, STATE_FILE, this.state());
+      this.stored = text;
+    };
+    return (this.storing = this.storing.then(write, write));
+  }
+
+  /** An earlier repair of the receiver ends with this one, whose pin also covers what that has yet to read. */
+  begin({ reader, file, pin }: Pinned, save: Save, archives: OpenLogs | undefined): void {
+    if (this.all.get(reader.id)?.selection !== reader.selection) this.giveUp(reader.id);
+    const { logs = [], opened } = this.all.get(reader.id) ?? {};
+    this.all.set(reader.id, {
+      path: file.path,
+      selection: reader.selection,
+      savedMs: save.savedMs,
+      logs: [...(archives ?? []), ...logs],
+      opened: archives === undefined ? [...(pin?.logs ?? []), ...(opened ?? [])] : opened,
+      isRepeating: false,
+    });
+  }
+
+  /** Call before the new collector's positions are pinned. */
+  noteStart(receivers: readonly Pinned[]): void {
+    for (const [id, repair] of this.all) {
+      const file = receivers.find((it) => it.reader.id === id)?.file;
+      if (file?.path !== repair.path) this.giveUp(id);
+      else if (pinStateOf(file) === "leftover") repair.isRepeating = true;
+    }
+  }
+
+  /** Its reports stay. */
+  giveUp(id: string): void {
+    this.all.delete(id);
+    this.reports.finalize(id);
+  }
+
+  /** A late result counts too. No other search starts before it. */
+  async list({ reader }: Pinned, save: Save): Promise<void> {
+    const repair = this.all.get(reader.id);
+    if (repair?.opened === undefined) return;
+    await this.search(async () => {
+      const listed = await listUnfinished(reader.files, save, new Map(repair.opened));
+      // An earlier entry wins, because its file may have been truncated since.
+      [repair.logs, repair.opened] = [[...new Map([...listed, ...repair.logs])], undefined];
+    });
+  }
+
+  /** The files with skipped lines that the receiver would not find. Undefined if the search takes too long. */
+  async findMissing({ reader }: Pinned, save: Save): Promise<OpenLog[] | undefined> {
+    const repair = this.all.get(reader.id);
+    if (repair === undefined || repair.opened !== undefined) return undefined;
+    return await this.search(() => findMissing(new Map(repair.logs), reader.files, save));
+  }
+
+  /** Call when no restart is due. Withdraws the reports once the receiver has caught up, if its files are still there. */
+  async confirm(it: Pinned): Promise<void> {
+    const [{ id, selection }, { kept, needsPin }, { log }] = [it.reader, it.positions, this.folder];
+    const repair = this.all.get(id);
+    if (repair === undefined) return;
+    if (!repair.isRepeating) return this.giveUp(id);
+    if (repair.selection !== selection || needsPin || it.isBehind || !kept.isSafe || kept.savedMs <= repair.savedMs)
+      return;
+    await this.list(it, kept);
+    const missing = await this.findMissing(it, kept);
+    if (missing === undefined) return;
+    if (missing.length > 0) log.warn({ receiver: id, files: somePaths(missing) }, GONE);
+    else {
+      this.reports.withdraw(id);
+      log.info({ receiver: id }, "the collector has repeated the skipped log lines");
+    }
+    this.giveUp(id);
+  }
+
+  private state(): z.input<typeof Stored> {
+    return { repairs: [...this.all], reports: this.reports.state };
+  }
+}
