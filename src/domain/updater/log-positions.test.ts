@@ -35,7 +35,7 @@ const [full, refusing, gzip] = [{ queue: "full" }, { queue: "refusing" }, { arch
 const restarted = { ...refusing, isNewRun: true };
 const far = { ...refusing, taken: 50_000_000 };
 /** Refusals from the third reading on. The queue takes lines in the readings that `moves` selects. */
-const refusalsFor = (minutes: number, moves = (_: number) => true): Step[] => {
+const refusalsFor = (minutes: number, moves: (n: number) => boolean = () => true): Step[] => {
   let taken = 0;
   const later = Array.from({ length: 6 * minutes }, (_, n): Step => [
     20 + 10 * n,

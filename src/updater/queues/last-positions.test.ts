@@ -62,7 +62,7 @@ test.each([
 ])("what the positions mean after %s", (_, isShutdown, { now, boot, start }, expected) => {
   const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start };
   const { earlier, skips } = resumeFrom({ ...left, isShutdown }, times);
-  expect({ earlier: earlier?.map(({ unwatchedMs: _, ...it }) => it), skips }).toEqual(expected);
+  expect({ earlier: earlier?.map((it) => ({ ...it, unwatchedMs: undefined })), skips }).toEqual(expected);
 });
 
 test.each([
