@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, it, type TestContext } from "vitest";
 import { statOf } from "../../src/updater/queues/position-file.ts";
+import { GAP_MS } from "../../src/updater/queues/skipped-lines.ts";
 import { eventually } from "../support/eventually.ts";
 import { skipPeers } from "../support/processes/peers.ts";
 import { lines, PATIENT, POSITIONS, startHost, type Faults } from "../support/worlds/log-file-host.ts";
@@ -248,6 +249,8 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await host.refuses();
     resume();
     await first.findsSkip();
+    // A report waits for the whole check, which lists the files.
+    test.expect(await first.reportsSkipped()).toBe(false);
     await host.is("pinned");
     return { host, first };
   }
@@ -314,6 +317,7 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     "is still repaired after its report, which %s updater withdraws",
     async (which, test) => {
       const { host, first } = await awaitsReload(test);
+      first.faults.aheadMs = 0;
       if (which === "a new") await first.end();
       const guard = which === "a new" ? host.startGuard({ refusal: "a variable was edited" }) : first;
       await guard.findsSkip();
@@ -345,16 +349,18 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     host.write(100, 2_000);
     await host.refuses();
     await host.stop("SIGINT");
-    // The next collector gets the file only after it has emptied its queue.
+    // The next collector finds no line to read, and so meets no refusal.
     host.backend.isUp = true;
     renameSync(join(host.folder, "app.log"), join(host.folder, "hidden"));
     await host.start();
+    await eventually("the backlog arrives", () => host.backend.lines.length > 100);
     await host.drains();
-    const next = host.startGuard({ refusal: "not yet" });
+    await host.runsAlone();
+    const next = host.startGuard();
     await next.findsSkip();
+    await host.is("pinned");
     renameSync(join(host.folder, "hidden"), join(host.folder, "app.log"));
-    next.faults.refusal = undefined;
-    next.faults.aheadMs += 60_000;
+    await next.restartsCollector();
     await host.delivers(2_000);
   });
 
@@ -370,14 +376,34 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await host.is("pinned");
     await first.end();
     await host.restart();
-    const dueMs = Date.now() + 6_000;
     await host.refuses();
-    await eventually("more time than one restart takes", () => Date.now() > dueMs);
+    await host.runsAlone();
     await host.restart();
+    await host.runsAlone();
     const next = host.startGuard();
     await next.restartsCollector();
     host.backend.isUp = true;
     await host.delivers(9_000);
+  });
+
+  it("is not assumed if a pinned collector and its updater return together", async (test) => {
+    const host = await startHost(test);
+    const first = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await first.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(100, 2_000);
+    await host.refuses();
+    await host.is("pinned");
+    await first.end();
+    await host.stop("SIGINT");
+    const dueMs = Date.now() + GAP_MS + 1_000;
+    await eventually("more time than a restart takes", () => Date.now() > dueMs);
+    const next = host.startGuard();
+    await host.start();
+    await host.is("pinned");
+    test.expect([await next.reportsSkipped(), next.warnings]).toEqual([false, []]);
   });
 
   it("is reported by an updater that returns after an hour", async (test) => {

@@ -30,6 +30,7 @@ export type FileReceiver = FilePatterns & {
   /** How many files it reads at once, and the age beyond which it ignores a file. */
   batchFiles: number;
   maxAgeMs: number;
+  readsGzip: boolean;
   /** A line of only spaces becomes a record. */
   keepsSpaces: boolean;
   /** It joins the parts into which a container runtime splits a long line. */
@@ -50,6 +51,7 @@ export function fileReceiverOf(settings: unknown, expand: (text: string) => stri
     exclude: textsAt(settings, "exclude").map(expand),
     batchFiles: readsOnlyTop ? Infinity : Math.max(1, (Number(text("max_concurrent_files")) || 1_024) / 2),
     maxAgeMs: parseDuration(text("exclude_older_than")) || Infinity,
+    readsGzip: ["auto", "gzip"].includes(text("compression")),
     keepsSpaces: ["leading", "trailing"].every((it) => text(`preserve_${it}_whitespaces`) === "true"),
     joinsParts: listAt(settings, "operators").some((it) => settingAt(it, "type") === "container"),
   };

@@ -151,7 +151,7 @@ test.each([
 ])("whose lines may have waited at the start, if the queue %s", (_, inherited, fileBytes, expected) => {
   const receivers = [
     { id: "file_log", signal: "logs", accepted: 9_000, refused: 0 },
-    { id: "otlp", signal: "traces", accepted: 9_000_000, refused: 0 },
+    { id: "journald", signal: "logs", accepted: 9_000_000, refused: 0 },
   ] as const;
   const queue = { id: "otlp", signal: "logs", failed: 0, queueSize: 0, queueCapacity: CAPACITY } as const;
   const reading = { receivers: [...receivers], exporters: [{ ...queue, sent: 9_000 + inherited }] };

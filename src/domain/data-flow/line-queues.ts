@@ -9,6 +9,8 @@ import type { ExporterFlow, FlowSummary } from "./summary.ts";
 /** An exporter with a queue on disk that a log receiver feeds. */
 export type LineFeed = {
   id: string;
+  /** All receivers that feed it. */
+  inputs: string[];
   /** The receivers whose lines wait for room. */
   readers: string[];
   /** A full queue makes its callers wait, and counts no refusals. */
@@ -58,8 +60,8 @@ export function readersOfDrainedQueues(
   queues: readonly LineFeed[],
   fileBytesOf: (queue: ExporterFlow) => number,
 ): string[] {
-  const accepted = sumOf(receivers, (it) => (it.signal === "logs" ? it.accepted : 0));
-  return queues.flatMap(({ id, readers }) => {
+  return queues.flatMap(({ id, inputs, readers }) => {
+    const accepted = sumOf(receivers, (it) => (it.signal === "logs" && inputs.includes(it.id) ? it.accepted : 0));
     const it = exporters.find((exporter) => exporter.id === id && exporter.signal === "logs");
     return it !== undefined && mayHaveBeenFull(it, it.sent + it.failed - accepted, fileBytesOf(it)) ? readers : [];
   });

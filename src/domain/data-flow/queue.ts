@@ -33,7 +33,7 @@ const BACKLOG_ITEMS = 1_000;
  * its input. Its file does not shrink, and has at least a byte for each unit.
  */
 export const mayHaveBeenFull = (it: Size, inherited: number, fileBytes: number): boolean =>
-  inherited >= Math.min(BACKLOG_ITEMS, it.queueCapacity / 20) && isFull({ ...it, queueSize: fileBytes });
+  inherited >= Math.min(BACKLOG_ITEMS, it.queueCapacity / 2) && isFull({ ...it, queueSize: fileBytes });
 export const exceedsInFlight = (it: Size): boolean => it.queueSize > IN_FLIGHT && it.isBatching !== true;
 export const isLong = (it: Size): boolean => exceedsInFlight(it) && it.queueSize > NOTABLE_FILL * it.queueCapacity;
 export const isStalled = (it: Queue): boolean => it.sent === 0 && !isEmpty(it);

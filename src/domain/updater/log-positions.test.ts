@@ -18,7 +18,14 @@ type Step = [savedS: number, Partial<PositionReading>?];
 
 /** The readings are 10 s apart. */
 function follow(steps: Step[]) {
-  const usual = { bytes: new Uint8Array(), taken: 0, archives: [], isNewRun: false, queue: "open" } as const;
+  const usual = {
+    bytes: new Uint8Array(),
+    taken: 0,
+    archives: [],
+    isNewRun: false,
+    queue: "open",
+    retryMs: 45_000,
+  } as const;
   return steps.reduce<Positions | undefined>((before, [savedS, more], at) => {
     const [atMs, savedMs] = [at * 10_000, savedS * 1_000];
     return followPositions(before, { ...usual, atMs, savedMs, isStalled: atMs > savedMs, ...more });
@@ -73,6 +80,8 @@ test.each<[string, Step[], [number, boolean] | undefined]>([
   ["14 minutes with a slow backend", refusalsFor(14), [0, true]],
   ["16 minutes with a slow backend", refusalsFor(16), [20, true]],
   ["31 minutes with a slow backend", refusalsFor(31), [930, true]],
+  ["16 minutes of pauses between the lines", refusalsFor(16, (n) => n % 3 === 0), [20, true]],
+  ["an hour with rare retries", refusalsFor(60).map(([s, it]) => [s, { ...it, retryMs: 600_000 }]), [0, true]],
   ["an hour without a backend, and a minute with it", refusalsFor(61, (n) => n >= 360), [0, true]],
   ["a long read of a gzip file", [[0], [5, gzip]], [5, true]],
   ["a save that may be that of a stop in this file", [[0], [5, gzip], [20, gzip]], [5, true]],
@@ -131,6 +140,7 @@ test("a receiver like the starter's can be pinned", () => {
       id: "file_log",
       file: "receiver_filelog_",
       stallMs: 10_000,
+      retryMs: 45_000,
       selection: expect.any(String),
       files: expect.any(Object),
     },
@@ -179,6 +189,12 @@ test.each([
   const earlier: Step[] = previousS === undefined ? [] : [[previousS]];
   const save = follow([...earlier, [3_600, { bytes: known }]])?.latest;
   expect(save && hasFinished(save, { modifiedMs, head })).toBe(expected);
+});
+
+test("a file is not finished because another one has the same header", () => {
+  const [read, head] = ["a", "b"].map((it) => Buffer.from("#".repeat(200) + it)) as [Buffer, Buffer];
+  const save = { bytes: read, savedMs: 200_000, previousMs: 100_000, taken: 0 };
+  expect([read, head].map((it) => hasFinished(save, { modifiedMs: 0, head: it }))).toEqual([true, false]);
 });
 
 const old = { changedMs: 0, head: unknown };

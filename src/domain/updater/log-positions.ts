@@ -18,6 +18,8 @@ export type FileReader = {
   file: string;
   /** An older save shows that a poll takes long. */
   stallMs: number;
+  /** Its longest pause before a retry. */
+  retryMs: number;
   /** Changes if it may find other files. */
   selection: string;
   files: FileReceiver;
@@ -25,8 +27,10 @@ export type FileReader = {
 
 /** By then, the lines before a saved position have been offered to the queue. */
 const SETTLE_MS = 1_000;
-/** While a queue takes a receiver's lines for this long, earlier lines get about twenty retries, and so get in too. */
-const OVERTAKEN_MS = 900_000;
+/** While a queue takes a receiver's lines for this long, and for this many retries, its earlier lines get in too. */
+const OVERTAKEN = { ms: 900_000, retries: 20 } as const;
+/** A longer pause does not count as time in which a queue takes lines. */
+const PAUSE_MS = 30_000;
 /** A file's time may come from another machine's clock, and its last line is read late if it has no line break. */
 const FILE_TIME_SLACK_MS = 60_000;
 /** A receiver with many files has only some of them open, and a new collector has none at first. */
@@ -51,8 +55,9 @@ export function rewindableReaders(config: unknown): FileReader[] {
       settingAt(valueAt(config, ["extensions", storage]), "compaction.on_rebound") !== true;
     const file = storageFileName("receiver", typeOf(id), parseId(id).name ?? "");
     const stallMs = Math.max(SETTLE_MS, 2 * (durationAt(settings, "poll_interval") ?? DEFAULT_POLL_MS));
+    const retryMs = Math.max(...lineFeeds.map((it) => (it.readers.includes(id) ? it.retryMs : 0)));
     return isRewindable
-      ? { id, file, stallMs, selection: fileSelectionOf(settings), files: fileReceiverOf(settings) }
+      ? { id, file, stallMs, retryMs, selection: fileSelectionOf(settings), files: fileReceiverOf(settings) }
       : [];
   });
 }
@@ -76,7 +81,7 @@ export type Positions = {
   /** The gzip files that were open lately. `sinceMs`: the time of the last save before one was first seen. */
   archives: ReadonlyMap<string, { sinceMs: number; seenMs: number }>;
   needsPin: boolean;
-  /** While refusals last, the next save to keep. `movedMs`: how long lines have been taken since, as of `atMs`. */
+  /** While refusals last, the next save to keep. `movedMs`: how long lines have been taken since, last at `atMs`. */
   next?: { save: Save; movedMs: number; atMs: number } | undefined;
 };
 
@@ -87,6 +92,7 @@ export type PositionReading = Save &
     archives: readonly string[];
     isNewRun: boolean;
     isStalled: boolean;
+    retryMs: number;
   };
 
 export function followPositions(before: Positions | undefined, now: PositionReading): Positions {
@@ -96,7 +102,7 @@ export function followPositions(before: Positions | undefined, now: PositionRead
     run?.latest.savedMs === savedMs ? run.latest : { bytes, savedMs, taken, previousMs: run?.latest.savedMs };
   const settled = [latest, run?.latest].find((it) => it !== undefined && now.atMs - it.savedMs >= SETTLE_MS);
   const next = queue === "refusing" ? followNext(run, latest, now) : undefined;
-  const isOvertaken = next !== undefined && next.movedMs >= OVERTAKEN_MS;
+  const isOvertaken = next !== undefined && next.movedMs >= Math.max(OVERTAKEN.ms, OVERTAKEN.retries * now.retryMs);
   const safe = next === undefined ? settled : isOvertaken ? next.save : undefined;
   const kept: Save = safe === undefined ? (run?.kept ?? inherited(before) ?? latest) : { ...safe, isSafe: true };
   const archives = followArchives(before, now);
@@ -108,8 +114,8 @@ export function followPositions(before: Positions | undefined, now: PositionRead
 /** A backend that is always too slow would otherwise make a restart repeat ever more lines. */
 function followNext(run: Positions | undefined, latest: Save, { atMs, taken }: PositionReading): Positions["next"] {
   if (run?.next === undefined) return { save: latest, movedMs: 0, atMs };
-  const { save, movedMs, atMs: lastMs } = run.next;
-  return { save, movedMs: taken > run.taken ? movedMs + Math.min(atMs - lastMs, RENEW_PIN_MS) : movedMs, atMs };
+  if (taken <= run.taken) return run.next;
+  return { ...run.next, movedMs: run.next.movedMs + Math.min(atMs - run.next.atMs, PAUSE_MS), atMs };
 }
 
 function followArchives(before: Positions | undefined, now: PositionReading): Positions["archives"] {
@@ -178,17 +184,19 @@ export const finishedMsOf = (savesMs: readonly number[] = []): number => savesMs
 
 /** A multiple of three, so that it is also a prefix in Base64. */
 const COMPARED_BYTES = 96;
+/** The receiver's default, rounded down likewise. */
+export const FINGERPRINT_BYTES = 999;
 
 /** A receiver identifies a file by its first bytes, and saves them as they are, or in Base64. */
-export function knowsFile({ bytes }: Pick<Save, "bytes">, head: Uint8Array): boolean {
-  const start = Buffer.from(head.subarray(0, COMPARED_BYTES));
+export function knowsFile({ bytes }: Pick<Save, "bytes">, head: Uint8Array, length: number = COMPARED_BYTES): boolean {
+  const start = Buffer.from(head.subarray(0, length));
   const saved = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return saved.includes(start) || saved.includes(start.toString("base64"));
 }
 
 /** Whether the receiver had read a file to its end by `save`. `modifiedMs`: when the file was last written. */
 export const hasFinished = (save: Save, { modifiedMs, head }: { modifiedMs: number; head: Uint8Array }): boolean =>
-  modifiedMs < (save.previousMs ?? 0) - FILE_TIME_SLACK_MS && knowsFile(save, head);
+  modifiedMs < (save.previousMs ?? 0) - FILE_TIME_SLACK_MS && knowsFile(save, head, FINGERPRINT_BYTES);
 
 /** A new collector counts from zero. An unsafe save may be ahead of the positions that it has started from. */
 export const inherited = (before: Positions | undefined): Save | undefined =>

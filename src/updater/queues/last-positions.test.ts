@@ -60,15 +60,15 @@ test.each([
   ["an hour without an updater, and a reboot", false, { now: HOUR + 9_000, boot: HOUR, start: HOUR }, REPORTED],
   ["a reboot, and an hour without an updater", true, { now: HOUR, boot: 9_000, start: HOUR }, REPORTED],
 ])("what the positions mean after %s", (_, isShutdown, { now, boot, start }, expected) => {
-  const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start };
-  const { earlier, skips } = resumeFrom({ ...left, isShutdown }, times);
-  expect({ earlier: earlier?.map((it) => ({ ...it, unwatchedMs: undefined })), skips }).toEqual(expected);
+  const times = { nowMs: left.readMs + now, bootMs: left.readMs + boot, uptimeMs: now - start, watchedMs: now - start };
+  expect(resumeFrom({ ...left, isShutdown }, times)).toEqual(expected);
 });
 
 test.each([
-  [false, left.readMs],
-  [true, left.readMs + HOUR + 60_000],
-])("after a reboot that was a shutdown (%s), collectors were unwatched from %d", (isShutdown, unwatchedMs) => {
-  const times = { nowMs: left.readMs + HOUR + 9_000, bootMs: left.readMs + HOUR, uptimeMs: 1_000 };
-  expect(resumeFrom({ ...left, isShutdown }, times).earlier).toMatchObject([{ unwatchedMs }]);
+  ["a crash", false, 1_000, left.readMs],
+  ["a shutdown", true, 1_000, left.readMs + HOUR + 60_000],
+  ["a crash, if the updater has started with the collector", false, 87_000, undefined],
+])("since when collectors were unwatched after %s", (_, isShutdown, watchedMs, expected) => {
+  const times = { nowMs: left.readMs + HOUR + 99_000, bootMs: left.readMs + HOUR, uptimeMs: 90_000, watchedMs };
+  expect(resumeFrom({ ...left, isShutdown }, times).earlier?.map((it) => it.unwatchedMs)).toEqual([expected]);
 });

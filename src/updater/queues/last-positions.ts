@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
-import { JUST_STARTED_MS, type Receiver, type Skip } from "./skipped-lines.ts";
+import { GAP_MS, JUST_STARTED_MS, type Receiver, type Skip } from "./skipped-lines.ts";
 
 /** `isRewinding`: the lines since its kept save have yet to be repeated. */
 export type LastReceiver = Receiver & { isRewinding: boolean };
@@ -67,10 +67,13 @@ export async function readPositions(folder: StateFolder): Promise<LastPositions 
   };
 }
 
-/** `earlier`: the receivers of a collector that has ended since. `skips`: those that the same collector must repeat. */
+/**
+ * `earlier`: the receivers of a collector that has ended since. `skips`: those that the same collector must repeat.
+ * `uptimeMs` is the collector's, and `watchedMs` the updater's.
+ */
 export function resumeFrom(
   left: LastPositions | undefined,
-  { nowMs, bootMs, uptimeMs }: { nowMs: number; bootMs: number; uptimeMs: number },
+  { nowMs, bootMs, uptimeMs, watchedMs }: Record<"nowMs" | "bootMs" | "uptimeMs" | "watchedMs", number>,
 ): { earlier?: Receiver[]; skips?: Skip[] } {
   if (left === undefined) return {};
   if (nowMs - uptimeMs < left.readMs) {
@@ -80,7 +83,8 @@ export function resumeFrom(
   // No collector runs while the machine is off.
   const wasOff = bootMs > left.readMs && left.isShutdown;
   const unwatchedMs = wasOff ? bootMs + JUST_STARTED_MS : left.readMs;
-  const earlier = left.receivers.map((it) => ({ ...it, unwatchedMs }));
+  // In a pod, and usually after a boot, the two start together, and no collector has run alone.
+  const earlier = uptimeMs > watchedMs + GAP_MS ? left.receivers.map((it) => ({ ...it, unwatchedMs })) : left.receivers;
   return { earlier: nowMs - (wasOff ? bootMs : left.readMs) <= USABLE_MS ? earlier : earlier.map(outdated) };
 }
 

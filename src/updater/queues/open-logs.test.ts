@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { fileReceiverOf } from "../../domain/data-flow/components.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import { findMissing, joinLogs, openLogsOf, somePaths } from "./open-logs.ts";
 import { findOpen, readSave } from "./position-file.ts";
@@ -53,14 +54,14 @@ describe.skipIf(process.platform !== "linux")("a collector's open files", () => 
     const logs = openLogsOf(descriptors());
     expect([...logs.values()]).toMatchObject([{ path, offset: 6 }]);
     change(path);
-    const patterns = { include: [path, `${path}.1`], exclude: [] };
+    const patterns = fileReceiverOf({ include: [path, `${path}.1`] });
     const missing = await findMissing(joinLogs([...logs, ...openLogsOf(descriptors())]), patterns, SAVE);
     expect(missing.length === 0).toBe(expected && showsInodes());
   });
 
   test("a log that was moved away has its new name, also if the old one was never seen", async () => {
     const { path, descriptors } = openFiles();
-    const [before, patterns] = [openLogsOf(descriptors()), { include: [path], exclude: [] }];
+    const [before, patterns] = [openLogsOf(descriptors()), fileReceiverOf({ include: [path] })];
     renameSync(path, `${path}.old`);
     const after = openLogsOf(descriptors());
     for (const logs of [after, joinLogs([...after, ...before])])
@@ -74,8 +75,8 @@ describe.skipIf(process.platform !== "linux")("a collector's open files", () => 
     const logs = openLogsOf(descriptors());
     symlinkSync(path, `${path}.link`);
     const missing = [
-      await findMissing(logs, { include: [`${path}.other`], exclude: [] }, { bytes: Buffer.from("other\n") }),
-      await findMissing(logs, { include: [`${path}.link`], exclude: [] }, SAVE),
+      await findMissing(logs, fileReceiverOf({ include: [`${path}.other`] }), { bytes: Buffer.from("other\n") }),
+      await findMissing(logs, fileReceiverOf({ include: [`${path}.link`] }), SAVE),
     ];
     expect(missing.flat().length === 0).toBe(showsInodes());
   });

@@ -3,8 +3,14 @@ import { hash } from "node:crypto";
 import { constants, readFileSync, readlinkSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { constants as zlib, gunzipSync } from "node:zlib";
-import type { FilePatterns } from "../../domain/data-flow/components.ts";
-import { hasFinished, knowsFile, type Archive, type Save } from "../../domain/updater/log-positions.ts";
+import type { FilePatterns, FileReceiver } from "../../domain/data-flow/components.ts";
+import {
+  FINGERPRINT_BYTES,
+  hasFinished,
+  knowsFile,
+  type Archive,
+  type Save,
+} from "../../domain/updater/log-positions.ts";
 import { findFiles, selects, type FoundFile } from "../data-flow/find-files.ts";
 import { isReadOnlyFile, visible, type Descriptor } from "../host/ports.ts";
 
@@ -47,8 +53,6 @@ export async function listLogs(patterns: FilePatterns): Promise<OpenLogs> {
   return logs;
 }
 
-/** The receiver's default. */
-const FINGERPRINT_BYTES = 1_000;
 const fingerprintOf = (head: Uint8Array, length = Math.min(head.length, FINGERPRINT_BYTES)): Fingerprint => ({
   length,
   sha256: hash("sha256", head.subarray(0, length)),
@@ -87,16 +91,24 @@ async function isInPlace({ path, inode, offset, start }: OpenLog): Promise<boole
 }
 
 /** Whether a file has the lines of `log`. A new file can reuse the inode of a deleted one, as a compressed copy often does. */
-function hasLinesOf(log: OpenLog, { path, stats }: FoundFile, found: Head | undefined): boolean {
+function hasLinesOf(
+  log: OpenLog,
+  { path, stats }: FoundFile,
+  found: Head | undefined,
+  { readsGzip }: FileReceiver,
+): boolean {
   const isLongEnough = isArchive(log.path) === isArchive(path) && stats.size >= log.offset;
   if (log.start === undefined) return isLongEnough && log.inode === String(stats.ino);
-  return startsWith(found, log.start) && (isLongEnough || (!isArchive(log.path) && found.contentBytes >= log.offset));
+  return (
+    startsWith(found, log.start) &&
+    (isLongEnough || (readsGzip && !isArchive(log.path) && found.contentBytes >= log.offset))
+  );
 }
 
 /** The files that are not whole under a name that the receiver reads. `save` tells its files from the collector's others. */
 export async function findMissing(
   logs: OpenLogs,
-  patterns: FilePatterns,
+  patterns: FileReceiver,
   save: Pick<Save, "bytes">,
 ): Promise<OpenLog[]> {
   let missing: OpenLog[] = [];
@@ -106,7 +118,8 @@ export async function findMissing(
   if (missing.length === 0) return [];
   for await (const file of findFiles(patterns)) {
     const found = missing.some((it) => it.start !== undefined) ? await readHead(file.path) : undefined;
-    missing = missing.filter((it) => !hasLinesOf(it, file, found));
+    missing = missing.filter((it) => !hasLinesOf(it, file, found, patterns));
+    if (missing.length === 0) break;
   }
   return missing;
 }

@@ -77,6 +77,7 @@ export class PositionGuard {
   private readonly repairs: Repairs;
   private readonly rewinds: Rewinds;
   private readonly renew: ReturnType<typeof createRenewal>;
+  private readonly startedMs: number;
   private readMs: number;
   private last: { run: string; reading: TimedReading; refusals: LineQueue[] } | undefined;
   /** What the previous updater has left, until the first reading. */
@@ -91,7 +92,7 @@ export class PositionGuard {
 
   constructor(deps: PositionDeps) {
     this.deps = deps;
-    this.readMs = deps.clock.monotonicMs();
+    this.startedMs = this.readMs = deps.clock.monotonicMs();
     this.search = createSearch(deps.clock);
     this.skipped = new SkippedLines(createSearch(deps.clock));
     const search = createSearch(deps.clock);
@@ -122,8 +123,9 @@ export class PositionGuard {
     end();
     await this.checking;
     const isShutdown = this.followed.length > 0 && (await this.deps.isShuttingDown?.()) === true;
-    const isUnread = this.left !== undefined && this.readers.length > 0;
-    if (!isUnread && !this.skipped.isUndecided())
+    // A brief run without a reading passes on what the previous updater has left.
+    const isBrief = this.deps.clock.monotonicMs() - this.startedMs < ABANDON_MS;
+    if (!(isBrief && this.left !== undefined && this.readers.length > 0) && !this.skipped.isUndecided())
       await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown }).catch(this.warn);
     await this.rewinds.stop();
   }
@@ -236,7 +238,7 @@ export class PositionGuard {
     const isNewRun = last?.run !== run || !isSameRun(last.reading, reading);
     const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
     const times = { nowMs: this.nowMs(), bootMs: this.nowMs() - uptime() * 1_000, uptimeMs: reading.uptimeMs };
-    const { earlier, skips = [] } = resumeFrom(this.left, times);
+    const { earlier, skips = [] } = resumeFrom(this.left, { ...times, watchedMs: reading.toMs - this.startedMs });
     const known: readonly Known[] = earlier ?? (isStale ? [] : this.followed);
     this.left = undefined;
     // A queue that is nearly full has still taken every line.
@@ -247,7 +249,7 @@ export class PositionGuard {
     this.followed = saves.map(({ reader, file, save, atMs }) => {
       const before = known.find((it) => it.file.path === file.path);
       const isStalled = atMs - save.savedMs >= reader.stallMs;
-      const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled };
+      const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled, retryMs: reader.retryMs };
       const savesMs = (!isNewRun && before?.savesMs) || [];
       const [positions, isBehind] = [followPositions(before?.positions, now), isStalled || now.queue !== "open"];
       return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };

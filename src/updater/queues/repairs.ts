@@ -34,6 +34,8 @@ const Repair = z.object({
   opened: Logs.optional(),
   /** A collector has started from the pin. */
   isRepeating: z.boolean(),
+  /** Missing files that are known only by their inode, which a new file can reuse. */
+  lost: z.array(Log),
 });
 type Repair = z.infer<typeof Repair>;
 const Stored = z.object({ repairs: z.array(z.tuple([z.string(), Repair])), reports: StoredReports });
@@ -44,6 +46,8 @@ export class Repairs {
   private readonly search: Search;
   /** By the receiver's ID. */
   private all = new Map<string, Repair>();
+  /** The results of searches that have taken too long, for the next check. */
+  private readonly late = new Map<string, OpenLog[]>();
   private stored = JSON.stringify(this.state());
   private storing = Promise.resolve();
 
@@ -72,7 +76,7 @@ export class Repairs {
   /** An earlier repair of the receiver ends with this one, whose pin also covers what that has yet to read. */
   begin({ reader, file, pin }: Pinned, save: Save, archives: OpenLogs | undefined): void {
     if (this.all.get(reader.id)?.selection !== reader.selection) this.giveUp(reader.id);
-    const { logs = [], opened } = this.all.get(reader.id) ?? {};
+    const { logs = [], opened, lost = [] } = this.all.get(reader.id) ?? {};
     this.all.set(reader.id, {
       path: file.path,
       selection: reader.selection,
@@ -80,11 +84,13 @@ export class Repairs {
       logs: [...(archives ?? []), ...logs],
       opened: archives === undefined ? [...(pin?.logs ?? []), ...(opened ?? [])] : opened,
       isRepeating: false,
+      lost,
     });
   }
 
   /** Call before the new collector's positions are pinned. */
   noteStart(receivers: readonly Pinned[]): void {
+    this.late.clear();
     for (const [id, repair] of this.all) {
       const file = receivers.find((it) => it.reader.id === id)?.file;
       if (file?.path !== repair.path) this.giveUp(id);
@@ -95,6 +101,7 @@ export class Repairs {
   /** Its reports stay. */
   giveUp(id: string): void {
     this.all.delete(id);
+    this.late.delete(id);
     this.reports.finalize(id);
   }
 
@@ -113,7 +120,15 @@ export class Repairs {
   async findMissing({ reader }: Pinned, save: Save): Promise<OpenLog[] | undefined> {
     const repair = this.all.get(reader.id);
     if (repair === undefined || repair.opened !== undefined) return undefined;
-    return await this.search(() => findMissing(new Map(repair.logs), reader.files, save));
+    if (!this.late.has(reader.id))
+      await this.search(async () =>
+        this.late.set(reader.id, await findMissing(new Map(repair.logs), reader.files, save)),
+      );
+    const missing = this.late.get(reader.id);
+    this.late.delete(reader.id);
+    if (missing === undefined) return undefined;
+    if (repair.lost.length === 0) repair.lost = missing.filter((it) => it.start === undefined);
+    return [...repair.lost, ...missing];
   }
 
   /** Call when no restart is due. Withdraws the reports once the receiver has caught up, if its files are still there. */
@@ -122,13 +137,15 @@ export class Repairs {
     const repair = this.all.get(id);
     if (repair === undefined) return;
     if (!repair.isRepeating) return this.giveUp(id);
-    if (repair.selection !== selection || needsPin || it.isBehind || !kept.isSafe || kept.savedMs <= repair.savedMs)
-      return;
+    if (needsPin || it.isBehind || !kept.isSafe || kept.savedMs <= repair.savedMs) return;
+    if (repair.selection !== selection) return this.giveUp(id);
     await this.list(it, kept);
     const missing = await this.findMissing(it, kept);
     if (missing === undefined) return;
-    if (missing.length > 0) log.warn({ receiver: id, files: somePaths(missing) }, GONE);
-    else {
+    if (missing.length > 0) {
+      if (!this.reports.has(id)) this.reports.add(id);
+      log.warn({ receiver: id, files: somePaths(missing) }, GONE);
+    } else {
       this.reports.withdraw(id);
       log.info({ receiver: id }, "the collector has repeated the skipped log lines");
     }

@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -12,8 +12,8 @@ import { Rewinds } from "./rewinds.ts";
 
 const save = { bytes: Buffer.from("older\n"), savedMs: 5, previousMs: 3_600_000, taken: 0, isSafe: true } as const;
 
-/** A skip that was found at time 0. `check` says whether its searches end in time. */
-function findSkip() {
+/** A skip that was found at time 0. `check` says how its searches end. `isKnownByInode`: as a gzip file is. */
+function findSkip({ compression = "auto", isKnownByInode = false } = {}) {
   const folder = mkdtempSync(join(tmpdir(), "myriarch-rewinds-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [path, storage] = [join(folder, "app.log"), join(folder, "receiver_filelog_")];
@@ -21,16 +21,19 @@ function findSkip() {
   writeFileSync(`${path}.7`, "older\n");
   utimesSync(`${path}.7`, 1, 1);
   writeFileSync(storage, "");
-  const files = fileReceiverOf({ include: [`${path}*`] });
+  const files = fileReceiverOf({ include: [`${path}*`], compression });
   const receiver = {
-    reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, files },
+    reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, retryMs: 0, files },
     file: { link: "/proc/1/fd/3", path: storage, inode: statSync(storage).ino },
     positions: { latest: save, kept: save, taken: 0, archives: new Map(), needsPin: true },
     isBehind: false,
     pin: { save, logs: new Map() },
   };
-  let [nowMs, isInTime, restarts] = [0, false, 0];
-  const search: Search = (work) => work().then((found) => (isInTime ? found : undefined));
+  let [nowMs, outcome, restarts] = [0, "ends", 0];
+  const search: Search = async (work) => {
+    const found = outcome === "hangs" ? undefined : await work();
+    return outcome === "ends" ? found : undefined;
+  };
   const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
   const clock = { ...systemClock, monotonicMs: () => nowMs };
   const startUpdater = () => {
@@ -40,9 +43,10 @@ function findSkip() {
     return { repairs, rewinds };
   };
   let { repairs, rewinds } = startUpdater();
-  rewinds.add({ id: "file_log", save });
-  const check = async (atMs: number, outcome: "ends" | "is late") => {
-    [nowMs, isInTime] = [atMs, outcome === "ends"];
+  const known = { path, inode: String(statSync(path).ino), offset: 0 };
+  rewinds.add({ id: "file_log", save, archives: isKnownByInode ? new Map([["id", known]]) : undefined });
+  const check = async (atMs: number, how: "ends" | "is late" | "hangs") => {
+    [nowMs, outcome] = [atMs, how];
     await rewinds.advance([receiver], new Map());
     return { restarts, isReported: repairs.reports.take(`run at ${atMs}`).skipped.length > 0 };
   };
@@ -58,12 +62,12 @@ function findSkip() {
       if (from === "the pin") writeFileSync(`${storage}.myriarch-live`, "");
       rewinds.noteStart([receiver]);
     },
-    /** Returns the runs whose reports are withdrawn. */
+    /** Returns the next report's news. */
     catchUp: async () => {
-      isInTime = true;
+      outcome = "ends";
       const positions = { ...receiver.positions, kept: { ...save, savedMs: 6 }, needsPin: false };
       await rewinds.advance([{ ...receiver, positions }], new Map());
-      return repairs.reports.take("last").repeatedRuns;
+      return repairs.reports.take("last");
     },
   };
 }
@@ -71,19 +75,19 @@ function findSkip() {
 test("a slow search delays the second restart, and is no loss", async () => {
   const { check } = findSkip();
   await check(0, "ends");
-  expect(await check(30_000, "is late")).toEqual({ restarts: 0, isReported: false });
-  expect(await check(89_000, "is late")).toEqual({ restarts: 0, isReported: false });
+  expect(await check(30_000, "hangs")).toEqual({ restarts: 0, isReported: false });
+  expect(await check(89_000, "hangs")).toEqual({ restarts: 0, isReported: false });
   expect(await check(91_000, "ends")).toEqual({ restarts: 1, isReported: false });
 });
 
 test("searches that are slow for a minute are reported until the lines are repeated", async () => {
   const { check, restartCollector, catchUp } = findSkip();
   await check(0, "ends");
-  await check(30_000, "is late");
-  expect(await check(90_000, "is late")).toEqual({ restarts: 0, isReported: true });
-  expect(await check(92_000, "is late")).toEqual({ restarts: 1, isReported: false });
+  await check(30_000, "hangs");
+  expect(await check(90_000, "hangs")).toEqual({ restarts: 0, isReported: true });
+  expect(await check(92_000, "hangs")).toEqual({ restarts: 1, isReported: false });
   restartCollector("the pin");
-  expect(await catchUp()).toEqual(["run at 90000"]);
+  expect((await catchUp()).repeatedRuns).toEqual(["run at 90000"]);
 });
 
 test("a deleted file is reported although the first listing was slow", async () => {
@@ -124,8 +128,37 @@ test.each([
     if (isDeleted) rmSync(path);
     restartCollector(from);
     await restartUpdater();
-    expect(await catchUp()).toEqual(runs);
+    expect((await catchUp()).repeatedRuns).toEqual(runs);
     restartCollector("the pin");
-    expect(await catchUp()).toEqual(runs);
+    expect((await catchUp()).repeatedRuns).toEqual(runs);
   },
 );
+
+test("a gzip copy does not count if the receiver cannot read it", async () => {
+  const { path, check } = findSkip({ compression: "" });
+  await check(0, "ends");
+  compress(path, "first\nsecond\n");
+  expect(await check(30_000, "ends")).toEqual({ restarts: 0, isReported: true });
+});
+
+test.each([
+  [false, ["run at 30000"]],
+  [true, []],
+])("what is withdrawn if a missing file returns, known only by its inode: %s", async (isKnownByInode, runs) => {
+  const { path, check, restartCollector, catchUp } = findSkip({ isKnownByInode });
+  const away = path.replace("app.log", "away");
+  await check(0, "ends");
+  renameSync(path, away);
+  expect(await check(30_000, "ends")).toEqual({ restarts: 0, isReported: true });
+  renameSync(away, path);
+  restartCollector("the pin");
+  expect((await catchUp()).repeatedRuns).toEqual(runs);
+});
+
+test("a file that is deleted before the collector has caught up is reported", async () => {
+  const { path, check, restartCollector, catchUp } = findSkip();
+  await check(0, "ends");
+  restartCollector("the pin");
+  rmSync(path);
+  expect((await catchUp()).skipped).toEqual(["file_log"]);
+});

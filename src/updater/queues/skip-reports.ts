@@ -29,6 +29,10 @@ export class SkipReports {
     this.state.standing.push({ receiver, sent: 0, isFinal: false });
   }
 
+  has(receiver: string): boolean {
+    return this.openOf(receiver).length > 0;
+  }
+
   isUnsent(receiver: string): boolean {
     return this.openOf(receiver).some((it) => it.run === undefined);
   }

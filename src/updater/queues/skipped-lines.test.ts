@@ -16,7 +16,7 @@ function restartBeside(names: string[], startMs = Date.now() + 60_000, archives 
   for (const name of names) writeFileSync(join(folder, name), gzipSync(name));
   const files = fileReceiverOf({ include: [join(folder, "*")], max_concurrent_files: 2 });
   const receiver = {
-    reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, files },
+    reader: { id: "file_log", selection: "a", file: "receiver_filelog_", stallMs: 1_000, retryMs: 0, files },
     file: { link: "/proc/1/fd/3", path: "/storage/receiver_filelog_", inode: 9 },
     positions: { latest: kept, kept, taken: 0, archives, needsPin: false },
   };

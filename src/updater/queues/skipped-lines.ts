@@ -40,7 +40,7 @@ export const JUST_STARTED_MS = 60_000;
 const EVIDENCE_MS = 5_000;
 
 /** A restart is faster. In a longer gap, another collector may have used up the pin. */
-const GAP_MS = 5_000;
+export const GAP_MS = 5_000;
 
 /** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
 function isUnpinnedRestart(file: OpenFile, before: Receiver | undefined, { nowMs, uptimeMs }: Start): boolean {

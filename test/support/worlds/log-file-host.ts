@@ -22,6 +22,7 @@ import { createCollectorWatch, type CollectorWatch } from "../../../src/updater/
 import { descriptorsOf } from "../../../src/updater/host/ports.ts";
 import { findOpen, pinStateOf } from "../../../src/updater/queues/position-file.ts";
 import { PositionGuard } from "../../../src/updater/queues/position-guard.ts";
+import { GAP_MS } from "../../../src/updater/queues/skipped-lines.ts";
 import { eventually } from "../eventually.ts";
 import { buildPipelineCollector } from "../processes/go-peers.ts";
 import { metricsArgs } from "../processes/peers.ts";
@@ -126,6 +127,8 @@ export async function startHost(test: TestContext, receiver: object = {}) {
     savedMs,
     refuses: () => test.expect.poll(async () => (await readCounters())?.lineQueues?.[0]?.refused, PATIENT).toBeTruthy(),
     drains: () => test.expect.poll(async () => (await readCounters())?.exporters[0]?.queueSize, PATIENT).toBe(0),
+    /** For longer than a restart takes. */
+    runsAlone: () => eventually("an uptime", async () => ((await readCounters())?.uptimeMs ?? 0) > GAP_MS + 2_000),
     is: (state: string) => test.expect.poll(pinState, PATIENT).toBe(state),
     /** The receiver saves after each poll. */
     async polls(count: number) {
