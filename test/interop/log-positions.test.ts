@@ -90,6 +90,25 @@ describe.skipIf(cannotRun).concurrent("a full queue", () => {
     },
   );
 
+  it.for(["compress", "copytruncate"])("keeps its lines, and says so, after a rotation with %s", async (mode, test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(100, 2_000);
+    await host.refuses();
+    await host.is("pinned");
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
+    host.compress("app.log.1.gz", lines(0, 2_000), mode === "compress" ? "app.log" : undefined);
+    writeFileSync(join(host.folder, "app.log"), lines(2_000, 2_100));
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
+    await host.restart();
+    host.backend.isUp = true;
+    await host.delivers(2_100);
+  });
+
   it("is pinned before a stop, in room that was reserved for a full disk", async (test) => {
     const host = await startHost(test);
     const { check, end } = host.startGuard();
@@ -273,6 +292,34 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     host.backend.isUp = true;
     await host.delivers(2_000);
     test.expect(await first.reportsSkipped()).toBe(false);
+  });
+
+  it("is repaired if its file is copied and truncated before the second restart", async (test) => {
+    const { host, first, resume } = await skipLines(test, "app.log");
+    await host.refuses();
+    host.compress("app.log.1.gz", lines(0, 2_000));
+    writeFileSync(join(host.folder, "app.log"), lines(2_000, 2_001));
+    resume();
+    await first.findsSkip();
+    host.backend.isUp = true;
+    await first.restartsCollector();
+    await host.delivers(2_001);
+  });
+
+  it("is reported if its file is deleted while no updater runs", async (test) => {
+    const { host, first } = await skipLines(test, "app.log");
+    await first.end();
+    await host.refuses();
+    const path = join(host.folder, "app.log");
+    rmSync(path);
+    host.backend.isUp = true;
+    await host.drains();
+    await host.runsAlone();
+    const next = host.startGuard();
+    await next.findsSkip();
+    next.faults.aheadMs += 30_000;
+    await test.expect.poll(next.reportsSkipped, PATIENT).toBe(true);
+    test.expect(next.warnings).toContainEqual({ receiver: RECEIVER, files: [path] });
   });
 
   it("lets the collector finish a file that the next one would not find", async (test) => {

@@ -1,6 +1,7 @@
 /** Finds the gzip files that a restart may have interrupted. */
 import { mayBeInterrupted, type FileReader, type Interruption } from "../../domain/updater/log-positions.ts";
-import { isArchive, listLogs, readHead, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { isArchive, readHead } from "./log-head.ts";
+import { listLogs, type OpenLog, type OpenLogs } from "./open-logs.ts";
 
 /** The gzip files of receivers that read in batches, and so keep only some files open. */
 export async function listBatchedArchives(readers: readonly FileReader[]): Promise<OpenLogs> {

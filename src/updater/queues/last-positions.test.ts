@@ -12,6 +12,7 @@ const receiver: LastReceiver = {
   file: { link: "/proc/1/fd/3", path: "/storage/receiver_filelog_", inode: 9 },
   positions: { latest: kept, kept, taken: 8, archives, needsPin: true },
   isRewinding: true,
+  logs: new Map([["7 ab", { path: "/a", inode: "7", offset: 9, start: { length: 9, sha256: "ab" } }]]),
 };
 const left = { readMs: 1_000_000, isShutdown: true, receivers: [receiver] };
 
@@ -36,13 +37,10 @@ test.each([
   ["five minutes later", 300_000, "a", true, true],
   ["for a new collector", 2_000, "b", true, true],
   ["when a rewind has ended", 2_000, "a", false, true],
-])("whether a running updater renews the positions %s", async (_, laterMs, run, isRewinding, isRenewed) => {
-  const folder = await stateFolder();
-  const renew = createRenewal(folder);
+])("whether a running updater renews the positions %s", (_, laterMs, run, isRewinding, isRenewed) => {
+  const isDue = createRenewal();
   const later = { ...left, readMs: left.readMs + laterMs, receivers: [{ ...receiver, isRewinding }] };
-  await renew(left, "a");
-  await renew(later, run);
-  expect(await readPositions(folder)).toEqual(isRenewed ? later : left);
+  expect([isDue(left, "a"), isDue(later, run)]).toEqual([true, isRenewed]);
 });
 
 const [HOUR, REPAIRED, REPEATED] = [3_600_000, { earlier: [receiver] }, { skips: [{ id: "file_log", save: kept }] }];

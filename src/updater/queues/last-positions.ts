@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
+import { StoredLogs } from "./open-logs.ts";
 import { GAP_MS, JUST_STARTED_MS, type Receiver, type Skip } from "./skipped-lines.ts";
 
 /** `isRewinding`: the lines since its kept save have yet to be repeated. */
@@ -26,30 +27,42 @@ const Stored = z.object({
       archives: z.array(z.tuple([z.string(), z.object({ sinceMs: z.number(), seenMs: z.number() })])),
       needsPin: z.boolean(),
       isRewinding: z.boolean(),
+      logs: StoredLogs.optional(),
     }),
   ),
 });
 
-/** Returns a function that leaves the positions every few minutes, and whenever their meaning changes, in case of a crash. */
-export function createRenewal(folder: StateFolder): (left: LastPositions, run: string) => Promise<void> {
+/** Whether to leave the positions now, in case of a crash: every few minutes, and whenever their meaning changes. */
+export function createRenewal(): (left: LastPositions, run: string) => boolean {
   let last = { key: "", readMs: 0 };
-  return async (left, run) => {
+  return (left, run) => {
     const key = JSON.stringify([run, left.receivers.map((it) => [it.positions.kept.isSafe, it.isRewinding])]);
-    if (key === last.key && Math.abs(left.readMs - last.readMs) < RENEW_MS) return;
-    last = { key, readMs: left.readMs };
-    await leavePositions(folder, left);
+    const isDue = key !== last.key || Math.abs(left.readMs - last.readMs) >= RENEW_MS;
+    if (isDue) last = { key, readMs: left.readMs };
+    return isDue;
   };
 }
 
 export async function leavePositions(folder: StateFolder, { receivers, ...left }: LastPositions): Promise<void> {
-  const safe = receivers.flatMap(({ reader, file, isRewinding, positions: { kept, taken, archives, needsPin } }) => {
-    const { isSafe, bytes, ...counts } = kept;
-    const save = { ...counts, bytes: Buffer.from(bytes).toString("base64") };
-    const { id, selection } = reader;
-    return isSafe
-      ? { reader: { id, selection }, file, kept: save, taken, archives: [...archives], needsPin, isRewinding }
-      : [];
-  });
+  const safe = receivers.flatMap(
+    ({ reader, file, isRewinding, logs, positions: { kept, taken, archives, needsPin } }) => {
+      const { isSafe, bytes, ...counts } = kept;
+      const save = { ...counts, bytes: Buffer.from(bytes).toString("base64") };
+      const { id, selection } = reader;
+      return isSafe
+        ? {
+            reader: { id, selection },
+            file,
+            kept: save,
+            taken,
+            archives: [...archives],
+            needsPin,
+            isRewinding,
+            logs: logs && [...logs],
+          }
+        : [];
+    },
+  );
   if (safe.length === 0) return await folder.files.remove(join(folder.folder, STATE_FILE));
   await writeState(folder, STATE_FILE, { ...left, receivers: safe } satisfies z.input<typeof Stored>);
 }
@@ -60,9 +73,13 @@ export async function readPositions(folder: StateFolder): Promise<LastPositions 
   const { receivers, ...left } = read.value;
   return {
     ...left,
-    receivers: receivers.map(({ kept: stored, taken, archives, needsPin, ...it }) => {
+    receivers: receivers.map(({ kept: stored, taken, archives, needsPin, logs, ...it }) => {
       const kept = { ...stored, bytes: Buffer.from(stored.bytes, "base64"), isSafe: true } as const;
-      return { ...it, positions: { latest: kept, kept, taken, archives: new Map(archives), needsPin } };
+      return {
+        ...it,
+        logs: logs && new Map(logs),
+        positions: { latest: kept, kept, taken, archives: new Map(archives), needsPin },
+      };
     }),
   };
 }

@@ -1,6 +1,7 @@
 import {
   appendFileSync,
   closeSync,
+  copyFileSync,
   mkdtempSync,
   openSync,
   readFileSync,
@@ -9,14 +10,17 @@ import {
   rmSync,
   symlinkSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { fileReceiverOf } from "../../domain/data-flow/components.ts";
 import { descriptorsOf } from "../host/ports.ts";
-import { findMissing, joinLogs, openLogsOf, somePaths } from "./open-logs.ts";
+import { findMissing, identify } from "./missing-logs.ts";
+import { joinLogs, openLogsOf, somePaths, type OpenLogs } from "./open-logs.ts";
 import { findOpen, readSave } from "./position-file.ts";
 
 /** Linux 5.14 and later do. */
@@ -57,6 +61,28 @@ describe.skipIf(process.platform !== "linux")("a collector's open files", () => 
     const patterns = fileReceiverOf({ include: [path, `${path}.1`] });
     const missing = await findMissing(joinLogs([...logs, ...openLogsOf(descriptors())]), patterns, SAVE);
     expect(missing.length === 0).toBe(expected && showsInodes());
+  });
+
+  const compress = (path: string) => (writeFileSync(`${path}.1.gz`, gzipSync(readFileSync(path))), rmSync(path));
+  const copyTruncate = (path: string) => (copyFileSync(path, `${path}.1`), truncateSync(path));
+
+  test.each([
+    ["was compressed before the pin", compress, "before", true],
+    ["was compressed", compress, "after", true],
+    ["was copied and truncated", copyTruncate, "after", true],
+    ["was copied and truncated before the pin", copyTruncate, "before", false],
+    ["was truncated", truncateSync, "after", false],
+    ["was deleted", rmSync, "after", false],
+    ["was read long ago, and deleted", (path: string) => (utimesSync(path, 1, 1), rmSync(path)), "before", true],
+  ])("whether the first bytes show that no line is missing of a log that %s", async (_, change, when, expected) => {
+    const { path, descriptors } = openFiles();
+    const files = fileReceiverOf({ include: [`${path}*`], compression: "auto" });
+    const save = { ...SAVE, savedMs: 200_000, previousMs: 100_000, taken: 0 };
+    const follow = async (known: OpenLogs) =>
+      joinLogs([...known, ...(await identify(openLogsOf(descriptors()), known, files, save))]);
+    const known = when === "after" ? await follow(new Map()) : new Map();
+    change(path);
+    expect((await findMissing(await follow(known), files, save)).length === 0).toBe(expected && showsInodes());
   });
 
   test("a log that was moved away has its new name, also if the old one was never seen", async () => {

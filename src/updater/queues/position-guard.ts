@@ -26,8 +26,17 @@ import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
-import { createRenewal, leavePositions, readPositions, resumeFrom, type LastPositions } from "./last-positions.ts";
-import { findMissing, isArchive, joinLogs, openLogsOf, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import {
+  createRenewal,
+  leavePositions,
+  readPositions,
+  resumeFrom,
+  type LastPositions,
+  type LastReceiver,
+} from "./last-positions.ts";
+import { isArchive } from "./log-head.ts";
+import { findMissing, identify, listIdentified } from "./missing-logs.ts";
+import { joinLogs, openLogsOf, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import {
   closedMsOf,
   findOpen,
@@ -73,10 +82,12 @@ export class PositionGuard {
   /** The storage files of the last check, also if it could read nothing else. */
   private open: OpenFile[] = [];
   private readonly search: Search;
+  /** For the checks, which can run beside the search of a report. */
+  private readonly checkSearch: Search;
   private readonly skipped: SkippedLines;
   private readonly repairs: Repairs;
   private readonly rewinds: Rewinds;
-  private readonly renew: ReturnType<typeof createRenewal>;
+  private readonly isRenewalDue = createRenewal();
   private readonly startedMs: number;
   private readMs: number;
   private last: { run: string; reading: TimedReading; refusals: LineQueue[] } | undefined;
@@ -94,11 +105,11 @@ export class PositionGuard {
     this.deps = deps;
     this.startedMs = this.readMs = deps.clock.monotonicMs();
     this.search = createSearch(deps.clock);
+    this.checkSearch = createSearch(deps.clock);
     this.skipped = new SkippedLines(createSearch(deps.clock));
     const search = createSearch(deps.clock);
     this.repairs = new Repairs(deps.folder, search);
     this.rewinds = new Rewinds(deps, search, this.repairs);
-    this.renew = createRenewal(deps.folder);
   }
 
   /** Call before the first check. Never throws. */
@@ -126,7 +137,7 @@ export class PositionGuard {
     // A brief run without a reading passes on what the previous updater has left.
     const isBrief = this.deps.clock.monotonicMs() - this.startedMs < ABANDON_MS;
     if (!(isBrief && this.left !== undefined && this.readers.length > 0) && !this.skipped.isUndecided())
-      await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown }).catch(this.warn);
+      await this.leave(isShutdown).catch(this.warn);
     await this.rewinds.stop();
   }
 
@@ -264,11 +275,13 @@ export class PositionGuard {
     for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
     // Each poll opens the log files anew, so `files` is outdated by now.
     const logs = openLogsOf(this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(pid) : []);
-    for (const it of this.followed) it.pin = await this.apply(it, logs).catch(this.warn);
+    for (const it of this.followed) it.pin = await this.apply(it).catch(this.warn);
+    for (const it of this.followed) await this.noteLogs(it, logs);
     await this.rewinds.advance(this.followed, logs);
     await this.repairs.store().catch(this.warn);
     // Until a restart is cleared, the next updater needs the positions from before it.
-    if (!this.skipped.isUndecided()) await this.renew(this.lastPositions(), run).catch(this.warn);
+    if (!this.skipped.isUndecided() && this.isRenewalDue(this.lastPositions(), run))
+      await this.leave(false).catch(this.warn);
 
     const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
     const isBusy = this.followed.some(
@@ -278,7 +291,25 @@ export class PositionGuard {
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
   }
 
-  private lastPositions(): LastPositions {
+  private async noteLogs({ pin, reader }: Followed, open: OpenLogs): Promise<void> {
+    if (pin === undefined) return;
+    const seen = await this.checkSearch(() => identify(open, pin.logs, reader.files, pin.save));
+    pin.logs = joinLogs([...pin.logs, ...(seen ?? open)]);
+  }
+
+  /** With the files that can get lines while no updater runs, even if they have long had none. */
+  private async leave(isShutdown: boolean): Promise<void> {
+    const { receivers, ...left } = this.lastPositions();
+    const listed: LastReceiver[] = [];
+    for (const it of receivers) {
+      const save = { ...it.positions.kept, previousMs: undefined };
+      const logs = await this.checkSearch(() => listIdentified(it.reader.files, save, (path) => !isArchive(path)));
+      listed.push({ ...it, logs });
+    }
+    await leavePositions(this.deps.folder, { ...left, isShutdown, receivers: listed });
+  }
+
+  private lastPositions(): Omit<LastPositions, "receivers"> & { receivers: (Followed & LastReceiver)[] } {
     const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
     return { readMs: this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs), isShutdown: false, receivers };
   }
@@ -297,7 +328,7 @@ export class PositionGuard {
     }
   }
 
-  private async apply(it: Followed, open: OpenLogs): Promise<Pin | undefined> {
+  private async apply(it: Followed): Promise<Pin | undefined> {
     const [{ file, positions }, { log }] = [it, this.deps];
     const [state, save, names] = [pinStateOf(file), positions.kept, { receiver: it.reader.id }];
     if (!positions.needsPin) {
@@ -310,12 +341,11 @@ export class PositionGuard {
     // A pin from before the updater's start is older, and so safer, than a save that has not been confirmed.
     if (state === "pinned" && it.pin === undefined && !save.isSafe) return undefined;
     const same = it.pin !== undefined && isAsGood(it.pin.save, save) ? it.pin : undefined;
-    const logs = joinLogs([...(same?.logs ?? []), ...open]);
     const isKept = state === "pinned" && same !== undefined;
     if (!isKept) await pin(file, save.bytes, this.deps);
     if (state !== "pinned") log.info(names, "pinned positions in log files; the next restart would repeat lines");
     this.warning = "";
-    return { save: isKept ? same.save : save, logs };
+    return { save: isKept ? same.save : save, logs: same?.logs ?? new Map() };
   }
 
   private async reserveRoom({ file, positions: { latest } }: Followed): Promise<void> {

@@ -3,10 +3,11 @@ import { z } from "zod";
 import type { FileReader, Save } from "../../domain/updater/log-positions.ts";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, listUnfinished, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { findMissing, listUnfinished } from "./missing-logs.ts";
+import { somePaths, StoredLog, StoredLogs, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { pinStateOf } from "./position-file.ts";
 import { SkipReports, StoredReports } from "./skip-reports.ts";
-import type { Receiver } from "./skipped-lines.ts";
+import type { Receiver, Skip } from "./skipped-lines.ts";
 
 /** `logs`: the files that the collector has had open since the pin. */
 export type Pin = { save: Save; logs: OpenLogs };
@@ -16,26 +17,19 @@ export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: P
 const STATE_FILE = "skipped-lines.json";
 export const GONE = "a log file with skipped lines may be gone";
 
-const Log = z.object({
-  path: z.string(),
-  inode: z.string().optional(),
-  offset: z.number(),
-  start: z.object({ length: z.number(), sha256: z.string() }).optional(),
-});
-const Logs = z.array(z.tuple([z.string(), Log]));
 const Repair = z.object({
   /** The storage file, and what the receiver looked for. */
   path: z.string(),
   selection: z.string(),
   savedMs: z.number(),
   /** The files that can have skipped lines. */
-  logs: Logs,
-  /** Until the receiver's files are listed: those that the collector had open. It has only one batch of them open. */
-  opened: Logs.optional(),
+  logs: StoredLogs,
+  /** Until the receiver's files are listed: those that it had before, some of which may be gone. */
+  opened: StoredLogs.optional(),
   /** A collector has started from the pin. */
   isRepeating: z.boolean(),
   /** Missing files that are known only by their inode, which a new file can reuse. */
-  lost: z.array(Log),
+  lost: z.array(StoredLog),
 });
 type Repair = z.infer<typeof Repair>;
 const Stored = z.object({ repairs: z.array(z.tuple([z.string(), Repair])), reports: StoredReports });
@@ -74,7 +68,10 @@ export class Repairs {
   }
 
   /** An earlier repair of the receiver ends with this one, whose pin also covers what that has yet to read. */
-  begin({ reader, file, pin }: Pinned, save: Save, archives: OpenLogs | undefined): void {
+  begin(
+    { reader, file, pin }: Pinned,
+    { save, archives, earlier = new Map() }: Omit<Skip, "id"> & { save: Save },
+  ): void {
     if (this.all.get(reader.id)?.selection !== reader.selection) this.giveUp(reader.id);
     const { logs = [], opened, lost = [] } = this.all.get(reader.id) ?? {};
     this.all.set(reader.id, {
@@ -82,7 +79,7 @@ export class Repairs {
       selection: reader.selection,
       savedMs: save.savedMs,
       logs: [...(archives ?? []), ...logs],
-      opened: archives === undefined ? [...(pin?.logs ?? []), ...(opened ?? [])] : opened,
+      opened: archives === undefined ? [...earlier, ...(pin?.logs ?? []), ...(opened ?? [])] : opened,
       isRepeating: false,
       lost,
     });
@@ -111,8 +108,7 @@ export class Repairs {
     if (repair?.opened === undefined) return;
     await this.search(async () => {
       const listed = await listUnfinished(reader.files, save, new Map(repair.opened));
-      // An earlier entry wins, because its file may have been truncated since.
-      [repair.logs, repair.opened] = [[...new Map([...listed, ...repair.logs])], undefined];
+      [repair.logs, repair.opened] = [[...new Map([...repair.logs, ...listed])], undefined];
     });
   }
 

@@ -4,7 +4,8 @@ import { decideRewind, isSearchOverdue, type Rewind } from "../../domain/updater
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, somePaths, type OpenLogs } from "./open-logs.ts";
+import { findMissing } from "./missing-logs.ts";
+import { somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { hasRoom } from "./position-file.ts";
 import { GONE, type Pinned, type Repairs } from "./repairs.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
@@ -18,7 +19,7 @@ export type RewindDeps = {
 /** Restarts the supervisor, or returns the reason not to. */
 export type Restart = () => Promise<string | undefined>;
 type Pending = Rewind &
-  Pick<Skip, "archives"> & {
+  Pick<Skip, "archives" | "earlier"> & {
     hasBegun?: true;
     /** It was reported that its files are missing, or cannot be searched. */
     mayLackFile?: true;
@@ -60,12 +61,12 @@ export class Rewinds {
     this.pending.clear();
   }
 
-  add({ id, save, archives }: Skip): void {
+  add({ id, save, archives, earlier }: Skip): void {
     const { clock, log } = this.deps;
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
     if (save === undefined) return this.abandon(id, "no earlier positions are known");
-    this.pending.set(id, { save, archives, sinceMs: clock.monotonicMs(), tries: 0 });
+    this.pending.set(id, { save, archives, earlier, sinceMs: clock.monotonicMs(), tries: 0 });
   }
 
   /** The positions that the pin must follow. */
@@ -86,7 +87,7 @@ export class Rewinds {
         await this.repairs.confirm(it);
         continue;
       }
-      if (!rewind.hasBegun) this.repairs.begin(it, rewind.save, rewind.archives);
+      if (!rewind.hasBegun) this.repairs.begin(it, rewind);
       rewind.hasBegun = true;
       await this.repairs.list(it, rewind.save);
       if (this.restarting !== undefined) continue;
@@ -116,10 +117,17 @@ export class Rewinds {
       this.report(reader.id, { files: somePaths(skipped) }, skipped === undefined ? UNSEARCHED : GONE);
       return false;
     }
-    const missing = await this.search(() => findMissing(pin?.logs ?? new Map(), reader.files, rewind.save));
-    // Only this collector can still read the rest of a missing file.
-    const inodes = new Set([...open.values()].map((log) => log.inode));
-    return missing?.length === 0 || (!isBehind && !missing?.some((log) => inodes.has(log.inode)));
+    const missingOf = (logs: OpenLogs = new Map()): Promise<OpenLog[] | undefined> =>
+      this.search(() => findMissing(logs, reader.files, rewind.save));
+    const missing = await missingOf(pin?.logs);
+    if (missing?.length === 0 || isBehind) return missing?.length === 0;
+    // Only this collector can still read the rest of a missing file. A truncated one has no such rest.
+    const inodes = new Set(missing?.map((log) => log.inode));
+    const held = [...open].filter(([, log]) => inodes.has(log.inode));
+    return (
+      held.length === 0 ||
+      (await missingOf(new Map(held.map(([id, log]) => [id, { ...log, offset: 0 }]))))?.length === 0
+    );
   }
 
   has({ reader }: Receiver): boolean {

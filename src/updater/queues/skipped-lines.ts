@@ -27,10 +27,19 @@ export type Receiver = {
   closedMs?: number | undefined;
   /** From then on, collectors may have come and gone while no updater ran. */
   unwatchedMs?: number;
+  /** Its files at that time. */
+  logs?: OpenLogs | undefined;
 };
-/** `save`: safe positions from before the restart. `archives`: the only files with skipped lines, if that is known. */
-export type Skip = { id: string; save: Save | undefined; archives?: OpenLogs | undefined };
-type Suspect = { id: string; before: Positions | undefined; hasDrained: boolean };
+export type Skip = {
+  id: string;
+  /** Safe positions from before the restart. */
+  save: Save | undefined;
+  /** The only files with skipped lines, if that is known. */
+  archives?: OpenLogs | undefined;
+  /** The files from before a time without an updater. */
+  earlier?: OpenLogs | undefined;
+};
+type Suspect = Pick<Skip, "id" | "earlier"> & { before: Positions | undefined; hasDrained: boolean };
 /** `nowMs`: a wall-clock time after the uptime was read. `drained`: the receivers whose queue may have been full. */
 type Start = { nowMs: number; uptimeMs: number; drained?: readonly string[] };
 
@@ -72,8 +81,10 @@ export class SkippedLines {
       const before = earlier.find((it) => it.file.path === file.path);
       const older = before && undecided.find((it) => it.id === id);
       // An updater that was running has seen the queue itself.
-      const hasDrained = before?.unwatchedMs !== undefined && drained.includes(id);
-      return older ?? (isUnpinnedRestart(file, before, start) ? { id, before: before?.positions, hasDrained } : []);
+      const unwatched = before?.unwatchedMs === undefined ? undefined : before;
+      const hasDrained = unwatched !== undefined && drained.includes(id);
+      const suspect = { id, before: before?.positions, hasDrained, earlier: unwatched?.logs };
+      return older ?? (isUnpinnedRestart(file, before, start) ? suspect : []);
     });
     this.folders = { readers: now.map((it) => it.reader), sinceMs: uptimeMs };
     const stop = this.stop ?? {
@@ -93,8 +104,8 @@ export class SkippedLines {
     const search = (): Promise<OpenLogs | undefined> => this.findArchives(open).catch(() => undefined);
     const archives = this.isUndecided() ? await this.search(search) : undefined;
     const isOverdue = archives === undefined && isSearchOverdue(this.folders.sinceMs, uptimeMs);
-    const skips = this.suspects.flatMap(({ id, before, hasDrained }): Skip | [] => {
-      const skip = { id, save: inherited(before) };
+    const skips = this.suspects.flatMap(({ id, before, hasDrained, earlier }): Skip | [] => {
+      const skip = { id, save: inherited(before), earlier };
       const seen = (before === undefined ? [] : unfinishedArchives(before)).map((it) => [it, logOf(it)] as const);
       if (isOverdue || hasDrained || mayHaveSkipped(before, progressOf(id))) return skip;
       if (archives === undefined) return seen.length > 0 ? skip : [];

@@ -1,0 +1,110 @@
+/** Finds out whether the lines of a log file are still under a name that its receiver reads. */
+import { stat } from "node:fs/promises";
+import type { FileReceiver } from "../../domain/data-flow/components.ts";
+import { hasFinished, knowsFile, type Save } from "../../domain/updater/log-positions.ts";
+import { findFiles, selects, type FoundFile } from "../data-flow/find-files.ts";
+import { fingerprintOf, isArchive, readHead, startsWith, type Head } from "./log-head.ts";
+import { joinLogs, listLogs, type OpenLog, type OpenLogs } from "./open-logs.ts";
+
+type Entry = [string, OpenLog];
+
+const DELETED = / \(deleted\)$/;
+
+/** A truncated file gets another ID, and a renamed one does not. An empty file has no lines to lose. */
+function identified(path: string, found: Head, save: Save): Entry[] {
+  const start = fingerprintOf(found.head);
+  const log = { path, inode: found.inode, offset: found.size, start, isFinished: hasFinished(save, found) };
+  return start.length === 0 ? [] : [[`${found.inode} ${start.sha256}`, log]];
+}
+
+/** Adds the first bytes to the receiver's files among the collector's `open` ones. `known`: those seen so far. */
+export async function identify(open: OpenLogs, known: OpenLogs, files: FileReceiver, save: Save): Promise<OpenLogs> {
+  const inodes = new Set([...known.values()].flatMap((it) => (it.start === undefined ? [] : it.inode)));
+  const logs: Entry[] = [];
+  for (const [id, log] of open) {
+    const name = log.path.replace(DELETED, "");
+    const read = async (path = name): Promise<Head | undefined> => {
+      const found = await readHead(path, name);
+      return found?.inode === log.inode ? found : undefined;
+    };
+    // Only the descriptor leads to a deleted file.
+    const found =
+      selects(files, name) || inodes.has(log.inode) ? ((await read()) ?? (await read(log.link))) : undefined;
+    // The first bytes of a truncated file are not those that the collector has read.
+    if (found === undefined || found.size < log.offset) logs.push([id, log]);
+    else logs.push(...identified(name, found, save));
+  }
+  return new Map(logs);
+}
+
+/** The receiver's files, whether or not it has them open. `isWanted` selects by the path. */
+export async function listIdentified(
+  files: FileReceiver,
+  save: Save,
+  isWanted: (path: string) => boolean = () => true,
+): Promise<OpenLogs> {
+  const logs: Entry[] = [];
+  for (const [id, log] of await listLogs(files)) {
+    if (!isWanted(log.path)) continue;
+    const found = await readHead(log.path);
+    logs.push(...(found === undefined ? [[id, log] satisfies Entry] : identified(log.path, found, save)));
+  }
+  return new Map(logs);
+}
+
+/** The files that can have lines after `save`. `earlier`: files that the receiver had, some of which may be gone. */
+export async function listUnfinished(files: FileReceiver, save: Save, earlier: OpenLogs): Promise<OpenLogs> {
+  const listed = await listIdentified(files, save);
+  const inodes = new Set([...(await listLogs(files)).values()].map((it) => it.inode));
+  const others = [...earlier].filter(([, it]) => it.start !== undefined || (it.inode && !inodes.has(it.inode)));
+  const gone = new Set(await findMissing(new Map(others), files, save));
+  return joinLogs([...others.filter(([, it]) => gone.has(it)), ...[...listed].filter(([, it]) => !it.isFinished)]);
+}
+
+async function isInPlace({ path, inode, offset, start }: OpenLog): Promise<boolean> {
+  const found = await stat(path, { bigint: true }).catch(() => undefined);
+  if (found === undefined || found.isDirectory()) return found !== undefined;
+  if (String(found.ino) !== inode || found.size < offset) return false;
+  // A truncated file can have grown again.
+  return start === undefined || found.size === BigInt(offset) || startsWith(await readHead(path), start);
+}
+
+/** Whether a file has the lines of `log`. A new file can reuse the inode of a deleted one, as a compressed copy often does. */
+function hasLinesOf(
+  log: OpenLog,
+  { path, stats }: FoundFile,
+  found: Head | undefined,
+  { readsGzip }: FileReceiver,
+): boolean {
+  const isLongEnough = isArchive(log.path) === isArchive(path) && stats.size >= log.offset;
+  if (log.start === undefined) return isLongEnough && log.inode === String(stats.ino);
+  return (
+    startsWith(found, log.start) &&
+    (isLongEnough || (readsGzip && !isArchive(log.path) && found.contentBytes >= log.offset))
+  );
+}
+
+/** The files that are not whole under a name that the receiver reads. `save` tells its files from the collector's others. */
+export async function findMissing(
+  logs: OpenLogs,
+  patterns: FileReceiver,
+  save: Pick<Save, "bytes">,
+): Promise<OpenLog[]> {
+  let missing: OpenLog[] = [];
+  for (const log of logs.values())
+    if (log.isFinished) continue;
+    else if (!(await isInPlace(log))) missing.unshift(log);
+    else if (!selects(patterns, log.path) && (await isKnown(log, save))) missing.push(log);
+  if (missing.length === 0) return [];
+  for await (const file of findFiles(patterns)) {
+    const found = missing.some((it) => it.start !== undefined) ? await readHead(file.path) : undefined;
+    missing = missing.filter((it) => !hasLinesOf(it, file, found, patterns));
+    if (missing.length === 0) break;
+  }
+  return missing;
+}
+
+async function isKnown({ path }: OpenLog, save: Pick<Save, "bytes">): Promise<boolean> {
+  const head = (await readHead(path))?.head;
+  return head !== undefined && head.length > 0 && knowsFile(save, head);
+}
