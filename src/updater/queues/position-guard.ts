@@ -14,7 +14,6 @@ import { runningId } from "../../domain/updater/collector-runs.ts";
 import {
   followPositions,
   hasUnfinishedArchive,
-  isAsGood,
   noteSave,
   type FileReader,
   type Save,
@@ -35,26 +34,24 @@ import {
   type LastReceiver,
 } from "./last-positions.ts";
 import { isArchive } from "./log-head.ts";
-import { findMissing, identify, listIdentified } from "./missing-logs.ts";
-import { joinLogs, openLogsOf, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { listIdentified } from "./missing-logs.ts";
+import { openLogsOf } from "./open-logs.ts";
+import { Pins, type Pin, type Pinned } from "./pins.ts";
 import {
   closedMsOf,
   findOpen,
   hasRoom,
-  pin,
   pinStateOf,
   readSave,
-  reserve,
-  reservedBytes,
   sizeOf,
   statOf,
   unpin,
   type OpenFile,
 } from "./position-file.ts";
-import { Repairs, type Pin, type Pinned } from "./repairs.ts";
+import { Repairs } from "./repairs.ts";
 import { Rewinds, type Restart, type RewindDeps } from "./rewinds.ts";
 import { NO_NEWS } from "./skip-reports.ts";
-import { SkippedLines, type Receiver } from "./skipped-lines.ts";
+import { SkippedLines, type Receiver, type Skip } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
 
 export type PositionDeps = ShellDeps &
@@ -69,7 +66,6 @@ type Followed = Pinned & { isStalled: boolean };
 
 const REST_MS = 30_000;
 const BUSY_MS = 2_000;
-const RESERVE_RETRY_MS = 600_000;
 /** A pin that cannot be renewed would make a restart repeat ever more lines. */
 const ABANDON_MS = 600_000;
 /** A starting collector opens its storage and its metrics port in this many checks. */
@@ -82,8 +78,7 @@ export class PositionGuard {
   /** The storage files of the last check, also if it could read nothing else. */
   private open: OpenFile[] = [];
   private readonly search: Search;
-  /** For the checks, which can run beside the search of a report. */
-  private readonly checkSearch: Search;
+  private readonly pins: Pins;
   private readonly skipped: SkippedLines;
   private readonly repairs: Repairs;
   private readonly rewinds: Rewinds;
@@ -96,16 +91,14 @@ export class PositionGuard {
   private checking: Promise<void> | undefined;
   private owner: { run: string; uid: number } | undefined;
   private dueMs = 0;
-  private reserveDueMs = 0;
   private misses = 0;
   private warning = "";
-  private missingFiles = "";
 
   constructor(deps: PositionDeps) {
     this.deps = deps;
     this.startedMs = this.readMs = deps.clock.monotonicMs();
     this.search = createSearch(deps.clock);
-    this.checkSearch = createSearch(deps.clock);
+    this.pins = new Pins(deps, this.warn, () => (this.warning = ""));
     this.skipped = new SkippedLines(createSearch(deps.clock));
     const search = createSearch(deps.clock);
     this.repairs = new Repairs(deps.folder, search);
@@ -145,7 +138,7 @@ export class PositionGuard {
   async mark(summary: FlowSummary): Promise<FlowSummary> {
     if (this.readers.length === 0) return summary;
     await this.checkAnew();
-    const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.search(() => this.findsPinnedLogs()));
+    const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.pins.findsLogs(this.followed));
     // The collector may have been replaced since the summary.
     const isCurrent = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0);
     const { skipped, repeatedRuns } = isCurrent ? this.repairs.reports.take(summary.run) : NO_NEWS;
@@ -175,20 +168,6 @@ export class PositionGuard {
   private async checkAnew(): Promise<void> {
     await this.checking;
     await this.check();
-  }
-
-  private async findsPinnedLogs(): Promise<boolean> {
-    const missing: OpenLog[] = [];
-    for (const { pin, reader, positions } of this.followed)
-      if (pin !== undefined) missing.push(...(await findMissing(pin.logs, reader.files, positions.latest)));
-    const files = somePaths(missing);
-    if (files.length > 0 && files.join() !== this.missingFiles)
-      this.deps.log.warn(
-        { files },
-        "the next collector would not find these log files; a restart can lose their unread lines",
-      );
-    this.missingFiles = files.join();
-    return files.length === 0;
   }
 
   private keepsLinesOf(id: string): boolean {
@@ -271,17 +250,7 @@ export class PositionGuard {
       this.rewinds.noteStart(this.followed);
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
-    for (const skip of skips) this.rewinds.add(skip);
-    for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
-    // Each poll opens the log files anew, so `files` is outdated by now.
-    const logs = openLogsOf(this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(pid) : []);
-    for (const it of this.followed) it.pin = await this.apply(it).catch(this.warn);
-    for (const it of this.followed) await this.noteLogs(it, logs);
-    await this.rewinds.advance(this.followed, logs);
-    await this.repairs.store().catch(this.warn);
-    // Until a restart is cleared, the next updater needs the positions from before it.
-    if (!this.skipped.isUndecided() && this.isRenewalDue(this.lastPositions(), run))
-      await this.leave(false).catch(this.warn);
+    await this.protect(skips, run);
 
     const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
     const isBusy = this.followed.some(
@@ -291,10 +260,19 @@ export class PositionGuard {
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
   }
 
-  private async noteLogs({ pin, reader }: Followed, open: OpenLogs): Promise<void> {
-    if (pin === undefined) return;
-    const seen = await this.checkSearch(() => identify(open, pin.logs, reader.files, pin.save));
-    pin.logs = joinLogs([...pin.logs, ...(seen ?? open)]);
+  private async protect(skips: readonly Skip[], run: string): Promise<void> {
+    for (const skip of skips) this.rewinds.add(skip);
+    for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
+    // Each poll opens the log files anew, so `files` is outdated by now.
+    const logs = openLogsOf(
+      this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(Number.parseInt(run)) : [],
+    );
+    await this.pins.update(this.followed, logs);
+    await this.rewinds.advance(this.followed, logs);
+    await this.repairs.store().catch(this.warn);
+    // Until a restart is cleared, the next updater needs the positions from before it.
+    if (!this.skipped.isUndecided() && this.isRenewalDue(this.lastPositions(), run))
+      await this.leave(false).catch(this.warn);
   }
 
   /** With the files that can get lines while no updater runs, even if they have long had none. */
@@ -303,7 +281,7 @@ export class PositionGuard {
     const listed: LastReceiver[] = [];
     for (const it of receivers) {
       const save = { ...it.positions.kept, previousMs: undefined };
-      const logs = await this.checkSearch(() => listIdentified(it.reader.files, save, (path) => !isArchive(path)));
+      const logs = await this.search(() => listIdentified(it.reader.files, save, (path) => !isArchive(path)));
       listed.push({ ...it, logs });
     }
     await leavePositions(this.deps.folder, { ...left, isShutdown, receivers: listed });
@@ -326,35 +304,6 @@ export class PositionGuard {
       await unpin(file, this.deps);
       this.deps.log.warn({ file: file.path }, "removed a pin that cannot be renewed; a restart can now skip lines");
     }
-  }
-
-  private async apply(it: Followed): Promise<Pin | undefined> {
-    const [{ file, positions }, { log }] = [it, this.deps];
-    const [state, save, names] = [pinStateOf(file), positions.kept, { receiver: it.reader.id }];
-    if (!positions.needsPin) {
-      if (state === "pinned" || state === "leftover") await unpin(file, this.deps);
-      if (state === "pinned") log.info(names, "unpinned the positions in log files");
-      if (state !== "elsewhere") await this.reserveRoom(it);
-      return undefined;
-    }
-    if (state === "elsewhere") throw new Error(`${file.path} is not the file that the collector has open`);
-    // A pin from before the updater's start is older, and so safer, than a save that has not been confirmed.
-    if (state === "pinned" && it.pin === undefined && !save.isSafe) return undefined;
-    const same = it.pin !== undefined && isAsGood(it.pin.save, save) ? it.pin : undefined;
-    const isKept = state === "pinned" && same !== undefined;
-    if (!isKept) await pin(file, save.bytes, this.deps);
-    if (state !== "pinned") log.info(names, "pinned positions in log files; the next restart would repeat lines");
-    this.warning = "";
-    return { save: isKept ? same.save : save, logs: same?.logs ?? new Map() };
-  }
-
-  private async reserveRoom({ file, positions: { latest } }: Followed): Promise<void> {
-    const nowMs = this.deps.clock.monotonicMs();
-    if (reservedBytes(file) >= latest.bytes.length || nowMs < this.reserveDueMs) return;
-    await reserve(file, latest.bytes, this.deps).catch((error: unknown) => {
-      this.reserveDueMs = nowMs + RESERVE_RETRY_MS;
-      this.warn(error);
-    });
   }
 
   private nowMs(): number {

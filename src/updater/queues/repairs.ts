@@ -1,18 +1,14 @@
 /** Follows skipped lines until the collector has read them again, also across restarts of the updater. */
 import { z } from "zod";
-import type { FileReader, Save } from "../../domain/updater/log-positions.ts";
+import type { Save } from "../../domain/updater/log-positions.ts";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 import type { Search } from "./briefly.ts";
 import { findMissing, listUnfinished } from "./missing-logs.ts";
-import { somePaths, StoredLog, StoredLogs, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import { somePaths, StoredLog, StoredLogs, type OpenLog } from "./open-logs.ts";
+import type { Pinned } from "./pins.ts";
 import { pinStateOf } from "./position-file.ts";
 import { SkipReports, StoredReports } from "./skip-reports.ts";
-import type { Receiver, Skip } from "./skipped-lines.ts";
-
-/** `logs`: the files that the collector has had open since the pin. */
-export type Pin = { save: Save; logs: OpenLogs };
-/** `isBehind`: it is stalled, or its queue has no room. */
-export type Pinned = Receiver & { reader: FileReader; isBehind: boolean; pin?: Pin | undefined };
+import type { Skip } from "./skipped-lines.ts";
 
 const STATE_FILE = "skipped-lines.json";
 export const GONE = "a log file with skipped lines may be gone";

@@ -6,8 +6,9 @@ import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
 import { findMissing } from "./missing-logs.ts";
 import { somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
+import type { Pinned } from "./pins.ts";
 import { hasRoom } from "./position-file.ts";
-import { GONE, type Pinned, type Repairs } from "./repairs.ts";
+import { GONE, type Repairs } from "./repairs.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
 export type RewindDeps = {
