@@ -1,5 +1,5 @@
 /** A real `file_log` is stopped while it holds lines, with and without the updater's pin. */
-import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, it, type TestContext } from "vitest";
@@ -107,6 +107,24 @@ describe.skipIf(cannotRun).concurrent("a full queue", () => {
     await host.restart();
     host.backend.isUp = true;
     await host.delivers(2_100);
+  });
+
+  it("keeps its lines, and says so, if a rotation deletes an old file", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    const path = join(host.folder, "app.log.7.gz");
+    host.compress("app.log.7.gz", lines(0, 300));
+    utimesSync(path, 1, 1);
+    await host.delivers(300);
+    await guard.seesSafeSave();
+    await guard.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(300, 2_000);
+    await host.refuses();
+    await host.is("pinned");
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
+    rmSync(path);
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
   });
 
   it("is pinned before a stop, in room that was reserved for a full disk", async (test) => {
