@@ -3,12 +3,11 @@ import { stat } from "node:fs/promises";
 import type { FileReceiver } from "../../domain/data-flow/components.ts";
 import { hasFinished, knowsFile, type Save } from "../../domain/updater/log-positions.ts";
 import { findFiles, selects, type FoundFile } from "../data-flow/find-files.ts";
+import { lastPathOf } from "../host/ports.ts";
 import { fingerprintOf, isArchive, readHead, startsWith, type Head } from "./log-head.ts";
 import { joinLogs, listLogs, type OpenLog, type OpenLogs } from "./open-logs.ts";
 
 type Entry = [string, OpenLog];
-
-const DELETED = / \(deleted\)$/;
 
 /** A truncated file gets another ID, and a renamed one does not. An empty file has no lines to lose. */
 function identified(path: string, found: Head, save: Save): Entry[] {
@@ -22,7 +21,7 @@ export async function identify(open: OpenLogs, known: OpenLogs, files: FileRecei
   const inodes = new Set([...known.values()].flatMap((it) => (it.start === undefined ? [] : it.inode)));
   const logs: Entry[] = [];
   for (const [id, log] of open) {
-    const name = log.path.replace(DELETED, "");
+    const name = lastPathOf(log);
     const read = async (path = name): Promise<Head | undefined> => {
       const found = await readHead(path, name);
       return found?.inode === log.inode ? found : undefined;
@@ -37,25 +36,30 @@ export async function identify(open: OpenLogs, known: OpenLogs, files: FileRecei
   return new Map(logs);
 }
 
-/** The receiver's files, whether or not it has them open. `isWanted` selects by the path. */
-export async function listIdentified(
-  files: FileReceiver,
-  save: Save,
-  isWanted: (path: string) => boolean = () => true,
-): Promise<OpenLogs> {
+async function identifyListed(listed: Iterable<Entry>, save: Save): Promise<OpenLogs> {
   const logs: Entry[] = [];
-  for (const [id, log] of await listLogs(files)) {
-    if (!isWanted(log.path)) continue;
+  for (const [id, log] of listed) {
     const found = await readHead(log.path);
     logs.push(...(found === undefined ? [[id, log] satisfies Entry] : identified(log.path, found, save)));
   }
   return new Map(logs);
 }
 
+/** The receiver's files, whether or not it has them open. `isWanted` selects by the path. */
+export async function listIdentified(
+  files: FileReceiver,
+  save: Save,
+  isWanted: (path: string) => boolean = () => true,
+): Promise<OpenLogs> {
+  const wanted = [...(await listLogs(files))].filter(([, it]) => isWanted(it.path));
+  return identifyListed(wanted, save);
+}
+
 /** The files that can have lines after `save`. `earlier`: files that the receiver had, some of which may be gone. */
 export async function listUnfinished(files: FileReceiver, save: Save, earlier: OpenLogs): Promise<OpenLogs> {
-  const listed = await listIdentified(files, save);
-  const inodes = new Set([...(await listLogs(files)).values()].map((it) => it.inode));
+  const all = await listLogs(files);
+  const listed = await identifyListed(all, save);
+  const inodes = new Set([...all.values()].map((it) => it.inode));
   const others = [...earlier].filter(([, it]) => it.start !== undefined || (it.inode && !inodes.has(it.inode)));
   const gone = new Set(await findMissing(new Map(others), files, save));
   return joinLogs([...others.filter(([, it]) => gone.has(it)), ...[...listed].filter(([, it]) => !it.isFinished)]);

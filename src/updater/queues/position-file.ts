@@ -8,7 +8,7 @@ import { closeSync, constants, fstatSync, openSync, readSync, statfsSync, statSy
 import { basename } from "node:path";
 import type { Save } from "../../domain/updater/log-positions.ts";
 import { MAX_FOREIGN_BYTES } from "../disk/files.ts";
-import { visible, type Descriptor } from "../host/ports.ts";
+import { lastPathOf, visible, type Descriptor } from "../host/ports.ts";
 import { shell, type ShellDeps } from "./storage-shell.ts";
 
 /** `link` is the descriptor in `/proc`. `path` may have been deleted or replaced. */
@@ -16,7 +16,6 @@ export type OpenFile = { link: string; path: string; inode: number };
 
 const LIVE = ".myriarch-live";
 const SPARE = ".myriarch-spare";
-const DELETED = / \(deleted\)$/;
 const ROOM_BYTES = 16 * 1024 ** 2;
 const timeoutMs = 10_000;
 
@@ -63,9 +62,9 @@ export function hasRoom({ path }: OpenFile): boolean {
 
 /** It asks no file system about other files, because one with logs may hang. */
 export function findOpen(descriptors: readonly Descriptor[], name: string): OpenFile | undefined {
-  const it = descriptors.find(({ path }) => basename(path).replace(DELETED, "") === name);
+  const it = descriptors.find((open) => basename(lastPathOf(open)) === name);
   const found = it && statOf(it.link);
-  return it && found?.isFile() ? { link: it.link, path: it.path.replace(DELETED, ""), inode: found.ino } : undefined;
+  return it && found?.isFile() ? { link: it.link, path: lastPathOf(it), inode: found.ino } : undefined;
 }
 
 export const sizeOf = (descriptors: readonly Descriptor[], name: string): number =>
