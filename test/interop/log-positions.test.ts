@@ -340,6 +340,53 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     test.expect(next.warnings).toContainEqual({ receiver: RECEIVER, files: [path] });
   });
 
+  it.for(["kept running", "returns with the collector"])(
+    "is reported if its file is deleted during that restart, and the updater %s",
+    async (how, test) => {
+      const host = await startHost(test);
+      host.write(0, 100);
+      await host.delivers(100);
+      const first = host.startGuard();
+      await first.seesSafeSave();
+      const resume = await first.suspend();
+      if (how !== "kept running") await first.end();
+      host.backend.isUp = false;
+      host.write(100, 2_000);
+      await host.refuses();
+      await host.stop("SIGINT");
+      const path = join(host.folder, "app.log");
+      rmSync(path);
+      writeFileSync(`${path}.1`, lines(2_000, 3_000));
+      const guard = how === "kept running" ? first : host.startGuard();
+      const resumeNext = await guard.suspend();
+      await host.start();
+      await host.refuses();
+      for (const end of [resume, resumeNext]) end();
+      await guard.findsSkip();
+      guard.faults.aheadMs += 30_000;
+      await test.expect.poll(guard.reportsSkipped, PATIENT).toBe(true);
+      test.expect(guard.warnings).toContainEqual({ receiver: RECEIVER, files: [path] });
+    },
+  );
+
+  it("is reported with its own time if its file is deleted after the second restart", async (test) => {
+    const { host, first } = await awaitsSecondRestart(test);
+    const betweenMs = Date.now();
+    await host.runsAlone();
+    await host.restart();
+    await host.refuses();
+    await first.check();
+    rmSync(join(host.folder, "app.log"));
+    host.backend.isUp = true;
+    await host.is("plain");
+    const starts = await eventually("a report", async () => {
+      const found = await first.reportedStarts();
+      return found.length > 0 && found;
+    });
+    test.expect(starts).toHaveLength(1);
+    test.expect(starts[0]).toBeLessThan(betweenMs + 1_000);
+  });
+
   it("lets the collector finish a file that the next one would not find", async (test) => {
     const { host, first } = await awaitsSecondRestart(test);
     host.write(2_000, 9_000);

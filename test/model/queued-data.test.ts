@@ -90,6 +90,28 @@ test("the rollout reports skipped lines that the updater finds later, until they
   expect([await loss(), (await world.explain(host)).queueLoss, await listed(null)]).toEqual([undefined, undefined, []]);
 });
 
+test.each([
+  ["are still stored", false],
+  ["are gone", true],
+])("skipped lines count for their own restart after a later one, if its samples %s", async (_, areGone) => {
+  for (const host of world.hosts) host.isQueueing = false;
+  for (let at = 0; at < 4; at += 1) await world.wait(3);
+  const host = must(world.hosts[0]);
+  const changedMs = host.startedMs;
+  host.startedMs = world.clock.ms();
+  await world.wait(1);
+  if (areGone) await database.pool.query("delete from flow_samples");
+  const reportSkipAt = (startMs: number) => {
+    host.reports = () => ({ ...SKIPPED, skipAgesMs: [world.clock.ms() - startMs] });
+    return world.wait(1);
+  };
+  // No rollout has caused the later restart.
+  await reportSkipAt(host.startedMs);
+  expect([count(NEW), await loss()]).toEqual([2, undefined]);
+  await reportSkipAt(changedMs);
+  expect(await loss()).toMatchObject({ hosts: 1, isCertain: false });
+});
+
 test("skipped lines are added once to a lost queue, which stays when they are repeated", async () => {
   for (let at = 0; at < 3; at += 1) await world.wait(11);
   await world.wait(1);

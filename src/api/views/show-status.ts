@@ -14,7 +14,7 @@ import {
   problemOfNotices,
   withGitErrors,
 } from "../../domain/problems/of-server.ts";
-import { problemsOfRestarts } from "../../domain/problems/of-restarts.ts";
+import { addRestartLosses } from "../../domain/problems/of-restarts.ts";
 import { worstFirst, type Problem } from "../../domain/problems/problem.ts";
 import { isFinalState, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";
 import { countPrograms } from "../../store/agent/agent-list.ts";
@@ -74,8 +74,7 @@ export async function showStatus(
   const losses =
     query.agent === undefined ? (await readRecentLosses(pool)).filter((it) => isWithin(scope, it.fleet)) : [];
   const problems = [
-    ...own,
-    ...problemsOfRestarts(losses, own),
+    ...addRestartLosses(own, losses),
     ...others.filter((it) => it.kind !== "held" || !isListed(it.subject)),
     ...problemsOfStalls(
       await readStalls(pool),

@@ -137,6 +137,12 @@ test("repeated runs reach the server, without invalid ones", () => {
   expect(decodeReport(text)).toEqual({ ...report, repeatedRuns: ["b"] });
 });
 
+test("the ages of skips reach the server, without invalid ones", () => {
+  const report = refusalsOf(["otlp"], ["a"]);
+  const text = encodeReport({ ...report, skipAgesMs: [-1, 0, 0.5, 9_000, Number.MAX_SAFE_INTEGER] });
+  expect(decodeReport(text)).toEqual({ ...report, skipAgesMs: [0, 9_000] });
+});
+
 test.each(["isBatching", "delaysLines", "keepsLines", "skippedLines"])("%s reaches the server", (flag) => {
   const report = refusalsOf(["otlp"], ["a"], { [flag]: true });
   expect(decodeReport(encodeReport(report))).toEqual(report);

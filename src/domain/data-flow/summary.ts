@@ -35,7 +35,7 @@ export type ExporterFlow = Component & {
   delaysLines?: true;
   /** The next collector would read those lines again. */
   keepsLines?: true;
-  /** In up to three reports of a run: the previous collector may have skipped lines, because no pin was in place. */
+  /** In up to three reports of a run: an earlier collector may have skipped lines, because no pin was in place. */
   skippedLines?: true;
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;
@@ -70,6 +70,8 @@ export type FlowSummary = {
    * time ended with it. Absent with an updater before 0.6.0.
    */
   unmeasuredMs?: number;
+  /** With `skippedLines`: how long ago each collector started whose predecessor may have skipped lines. */
+  skipAgesMs?: readonly number[];
   /** Earlier runs that reported `skippedLines`, which the collector has repeated since. */
   repeatedRuns?: readonly string[];
   /** Absent if the host measures none of it, as with an updater before 0.5.0. */

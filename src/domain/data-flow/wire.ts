@@ -30,6 +30,8 @@ export const FLOW_LIMITS = {
   maxWindowMs: 600_000,
   /** A little more than the time between two reports at rest. */
   maxUnmeasuredMs: 70_000,
+  /** Restarts with skipped lines in one report. */
+  skips: 10,
   minEveryMs: 1_000,
   maxWatchMs: 900_000,
 } as const;
@@ -70,6 +72,7 @@ function encodeSummary(report: FlowSummary, optional: number): string {
       it.queueCapacity,
       ...optionalValues(it, optional),
     ]),
+    skipAgesMs: report.skipAgesMs,
     repeatedRuns: report.repeatedRuns,
     offered: optional > 1 && report.offered !== undefined ? encodeOffered(report.offered) : undefined,
     complaints: optional > 1 ? report.complaints && encodeComplaints(report.complaints, optional > 2) : undefined,
@@ -93,6 +96,7 @@ function optionalValues(it: ExporterFlow, count: number): (number | string | nul
 }
 
 const isRun = (run: unknown): run is string => typeof run === "string" && /^[\w-]{1,32}$/.test(run);
+const isAge = (ms: unknown): ms is number => isCount(ms) && ms <= MAX_UPTIME_MS;
 
 type Mask = (error: string) => string;
 
@@ -118,8 +122,9 @@ export function decodeReport(text: string, mask: Mask = (error) => error): FlowR
 
 /** Assigns, because spreading is slow enough to show in the server's CPU time. */
 function addOptional(report: FlowSummary, json: Readonly<Record<string, unknown>>, mask: Mask): FlowSummary {
-  const { unmeasuredMs, repeatedRuns, offered, complaints, services } = json;
+  const { unmeasuredMs, skipAgesMs, repeatedRuns, offered, complaints, services } = json;
   if (isCount(unmeasuredMs) && unmeasuredMs <= FLOW_LIMITS.maxUnmeasuredMs) report.unmeasuredMs = unmeasuredMs;
+  if (Array.isArray(skipAgesMs)) report.skipAgesMs = skipAgesMs.filter(isAge).slice(-FLOW_LIMITS.skips);
   if (Array.isArray(repeatedRuns)) report.repeatedRuns = repeatedRuns.filter(isRun);
   if (Array.isArray(offered)) report.offered = decodeOffered(offered);
   if (Array.isArray(complaints) && Array.isArray(complaints[1]))

@@ -22,6 +22,7 @@ import { instantText } from "../explain/explain-time.ts";
 import { listText, plural } from "../plural.ts";
 import { buildGraph } from "./graph.ts";
 import { measureSamples } from "./measures.ts";
+import { GRACE_MS } from "./restart-times.ts";
 import type { Structure } from "./structure.ts";
 
 /** Stored as JSON. */
@@ -64,8 +65,6 @@ export type Restart = {
   continuesReading: boolean;
 };
 
-/** The supervisor kills a collector that has not stopped after this time. Until then, the collector sends on. */
-const GRACE_MS = 10_000;
 /** After an older report, the backend may have recovered in time. */
 const RECENT_MS = 15_000;
 
@@ -89,7 +88,7 @@ export function lostQueues(restart: Restart): LostQueue[] {
   return [...left, ...exporters.filter((it) => losesLines(it, restart)).map(linesFor)];
 }
 
-/** What the updater has found out about the restart before this sample's collector. */
+/** What the updater has found out about earlier restarts. */
 export const skippedLinesIn = ({ exporters, run }: FlowSample): LostQueue[] =>
   exporters.flatMap((it) => (it.skippedLines ? { ...linesFor(it), run } : []));
 

@@ -4,8 +4,8 @@
  */
 import type { Save } from "./log-positions.ts";
 
-/** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. `reportedMs`: when a loss became possible. */
-export type Rewind = { save: Save; sinceMs: number; tries: number; reportedMs?: number | undefined };
+/** `sinceMs`: when the skip was found. `tries`: how often the restart was requested. `isReported`: as a possible loss. */
+export type Rewind = { save: Save; sinceMs: number; tries: number; isReported?: boolean | undefined };
 
 export type RewindFacts = {
   nowMs: number;
@@ -16,18 +16,14 @@ export type RewindFacts = {
   hasRoom: boolean;
   /** The collector holds no other data that a restart would lose. */
   mayRestart: boolean;
-  /** A possible loss waits for the next report to the server. */
-  isUnreported: boolean;
 };
 
 /** By then, the supervisor has confirmed a new configuration, or has restarted the collector to revert it. */
 const FIRST_TRY_MS = 30_000;
 /** Each refusal makes the next wait this much longer. */
 const RETRY_MS = 10_000;
-/** The server can assign a loss to its rollout only for ten minutes. */
+/** A restart that is prevented for this long probably needs an operator. */
 const REPORT_MS = 300_000;
-/** The server assigns a loss to the latest restart, so the report must come first. A connected updater is faster. */
-const AWAIT_REPORT_MS = 90_000;
 /** Until then, any restart still repeats the lines, such as the reload of an edited variable. */
 const GIVE_UP_MS = 86_400_000;
 /** After an hour, repeating so many lines does more harm than the reported loss of a few. */
@@ -39,7 +35,7 @@ export const isSearchOverdue = (sinceMs: number, nowMs: number): boolean => nowM
 
 export type RewindStep = { is: "wait" | "restart" | "report" } | { is: "abandon"; reason: string };
 
-export function decideRewind({ save, sinceMs, tries, reportedMs }: Rewind, facts: RewindFacts): RewindStep {
+export function decideRewind({ save, sinceMs, tries, isReported }: Rewind, facts: RewindFacts): RewindStep {
   const waitedMs = facts.nowMs - sinceMs;
   if (!facts.isPinned) return { is: "abandon", reason: "the earlier positions cannot be pinned" };
   if (!facts.mayRestart) return { is: "abandon", reason: "the collector may hold other data in memory" };
@@ -47,7 +43,6 @@ export function decideRewind({ save, sinceMs, tries, reportedMs }: Rewind, facts
   if (waitedMs >= MAX_REPEATED.afterMs && facts.taken - save.taken > MAX_REPEATED.lines)
     return { is: "abandon", reason: "too many lines would be repeated" };
   if (waitedMs >= GIVE_UP_MS) return { is: "abandon", reason: "the supervisor could not be restarted" };
-  if (waitedMs >= REPORT_MS && reportedMs === undefined) return { is: "report" };
-  if (facts.isUnreported && facts.nowMs - (reportedMs ?? sinceMs) < AWAIT_REPORT_MS) return { is: "wait" };
+  if (waitedMs >= REPORT_MS && !isReported) return { is: "report" };
   return { is: waitedMs >= FIRST_TRY_MS + ((tries * (tries + 1)) / 2) * RETRY_MS ? "restart" : "wait" };
 }

@@ -16,6 +16,7 @@ import {
   type LatestFlow,
 } from "../../domain/data-flow/summary.ts";
 import { decodeReport, encodeReport, type StorableReport } from "../../domain/data-flow/wire.ts";
+import { START_SLACK_MS } from "../../domain/flow-graph/restart-times.ts";
 import { notifyAgentChanges } from "../agent/agents.ts";
 import { booleanArray, floatArray, textArray } from "../binary-array.ts";
 import type { Db } from "../database.ts";
@@ -85,9 +86,6 @@ async function noteSkippedLines(db: Db, round: readonly ReceivedFlow[]): Promise
   }
   for (const [host, samples] of await readFlowSamples(db, skipped, 0)) await recordSkippedLines(db, host, samples);
 }
-
-/** Reports take different times to arrive. */
-const START_SLACK_MS = 2_000;
 
 /** The latest time at which the collector can have started. */
 const latestStartOf = ({ atMs, report }: ReceivedFlow): number | null =>

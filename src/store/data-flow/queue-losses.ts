@@ -12,6 +12,12 @@ import {
   type LostQueue,
   type RestartCause,
 } from "../../domain/flow-graph/queue-loss.ts";
+import {
+  restartTimes,
+  skippingRestarts,
+  START_SLACK_MS,
+  type RestartTimes,
+} from "../../domain/flow-graph/restart-times.ts";
 import { NO_STRUCTURE, structureOf } from "../../domain/flow-graph/structure.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
@@ -31,8 +37,6 @@ type Offer = RolloutName & {
   next: Buffer | null;
 };
 
-/** The collector's start is derived from a report that took some time to arrive. */
-const SLACK_MS = 2_000;
 /** A host, a catch-up and the status never end, so they show a loss for this long. */
 const IS_RECENT = "at > now() - interval '24 hours'";
 
@@ -55,7 +59,7 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
   const lastAt = samples.findLastIndex(({ run }) => run !== latest?.run);
   const [last, after] = [samples[lastAt], samples[lastAt + 1]];
   if (last === undefined || after === undefined || after !== latest) return;
-  const offers = await findOffers(db, host, last, collectorStartMs(after));
+  const offers = await findOffers(db, host, restartTimes(last, collectorStartMs(after)));
   for (const [at, offer] of offers.entries()) {
     const yaml = offer.config?.toString("utf8");
     const { outputs, keepers } = topologyOf(parseRendered(yaml ?? ""));
@@ -87,12 +91,12 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
 /** `samples`: the host's stored samples, oldest first, of which the last reports skipped lines. */
 export async function recordSkippedLines(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
   const latest = samples.at(-1);
-  if (latest === undefined) return;
-  const [startMs, lines] = [collectorStartMs(latest), skippedLinesIn(latest)];
-  // A new updater begins a new run for the same collector.
-  const last = samples.findLast(({ run, atMs }) => run !== latest.run && atMs < startMs + SLACK_MS);
-  const offer = last && (await findOffers(db, host, last, startMs)).at(-1);
-  if (offer !== undefined && lines.length > 0) await insertLoss(db, host, offer, lines, offer.stopMs ?? startMs);
+  const lines = latest === undefined ? [] : skippedLinesIn(latest);
+  if (lines.length === 0) return;
+  for (const times of skippingRestarts(samples)) {
+    const offer = (await findOffers(db, host, times)).at(-1);
+    if (offer !== undefined) await insertLoss(db, host, offer, lines, offer.stopMs ?? times.startMs);
+  }
 }
 
 /** A queue is no longer lost when a collector opens it again, or when the updater has sent it. */
@@ -129,7 +133,7 @@ async function insertLoss(db: Db, host: string, offer: Offer, queues: LostQueue[
  * The offers that reached the host between the two starts, and were open at or after the old collector's last report.
  * The first one stopped it. A later one stopped a collector that never reported.
  */
-async function findOffers(db: Db, host: string, last: FlowSample, nextStartMs: number): Promise<Offer[]> {
+async function findOffers(db: Db, host: string, { previousMs, seenMs, startMs }: RestartTimes): Promise<Offer[]> {
   const { rows } = await db.query<Offer>(
     `select o.id, o.fleet, o.n, t.host_name as "hostName",
         case when o.kind = 'config' then ${msOf("o.sent_at")} end as "stopMs",
@@ -144,7 +148,7 @@ async function findOffers(db: Db, host: string, last: FlowSample, nextStartMs: n
       where a.host = $1 and coalesce(a.finished_at >= $3, true) and coalesce(o.closed_at >= $3, true)
         and o.opened_at between $2 and $4 and (o.sent_at is not null or o.job is not null)
       order by o.opened_at, o.direction <> 'forward'`,
-    [host, new Date(collectorStartMs(last)), new Date(last.atMs), new Date(nextStartMs + SLACK_MS)],
+    [host, new Date(previousMs), new Date(seenMs), new Date(startMs + START_SLACK_MS)],
   );
   return rows;
 }

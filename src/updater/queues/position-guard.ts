@@ -10,6 +10,7 @@ import {
 import { isSameRun, type TimedReading } from "../../domain/data-flow/meter.ts";
 import { isLong } from "../../domain/data-flow/queue.ts";
 import { FLOW_TIMING, type ExporterFlow, type FlowSummary } from "../../domain/data-flow/summary.ts";
+import { FLOW_LIMITS } from "../../domain/data-flow/wire.ts";
 import { runningId } from "../../domain/updater/collector-runs.ts";
 import {
   followPositions,
@@ -25,14 +26,7 @@ import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
 import { briefly, createSearch, type Search } from "./briefly.ts";
-import {
-  createRenewal,
-  leavePositions,
-  readPositions,
-  resumeFrom,
-  type LastPositions,
-  type LastReceiver,
-} from "./last-positions.ts";
+import { createRenewal, leavePositions, readPositions, resumeFrom, type LastPositions } from "./last-positions.ts";
 import { isArchive } from "./log-head.ts";
 import { listIdentified } from "./missing-logs.ts";
 import { openLogsOf } from "./open-logs.ts";
@@ -51,7 +45,7 @@ import {
 import { Repairs } from "./repairs.ts";
 import { Rewinds, type Restart, type RewindDeps } from "./rewinds.ts";
 import { NO_NEWS } from "./skip-reports.ts";
-import { SkippedLines, type Receiver, type Skip } from "./skipped-lines.ts";
+import { SkippedLines, type Receiver } from "./skipped-lines.ts";
 import type { ShellDeps } from "./storage-shell.ts";
 
 export type PositionDeps = ShellDeps &
@@ -134,14 +128,14 @@ export class PositionGuard {
     await this.rewinds.stop();
   }
 
-  /** Adds `keepsLines`, `skippedLines` and `repeatedRuns`. The server may answer a report with a restart, so it checks first. */
+  /** Adds what the updater knows about kept and skipped lines. The server may answer a report with a restart, so it checks first. */
   async mark(summary: FlowSummary): Promise<FlowSummary> {
     if (this.readers.length === 0) return summary;
     await this.checkAnew();
     const areKept = summary.exporters.some((it) => it.delaysLines) && (await this.pins.findsLogs(this.followed));
     // The collector may have been replaced since the summary.
     const isCurrent = summary.uptimeMs <= (this.last?.reading.uptimeMs ?? 0);
-    const { skipped, repeatedRuns } = isCurrent ? this.repairs.reports.take(summary.run) : NO_NEWS;
+    const { skipped, startsMs, repeatedRuns } = isCurrent ? this.repairs.reports.take(summary.run) : NO_NEWS;
     await this.repairs.store().catch(this.warn);
     const exporters = summary.exporters.map((it): ExporterFlow => {
       const readers = this.last?.refusals.find(({ id }) => id === it.id && it.signal === "logs")?.readers;
@@ -149,7 +143,13 @@ export class PositionGuard {
       const hasSkipped = readers?.some((id) => skipped.includes(id));
       return { ...it, ...(keeps && { keepsLines: true }), ...(hasSkipped && { skippedLines: true }) };
     });
-    return { ...summary, exporters, ...(repeatedRuns.length > 0 && { repeatedRuns }) };
+    const skipAgesMs = startsMs.slice(-FLOW_LIMITS.skips).map((it) => Math.max(0, Math.round(this.nowMs() - it)));
+    return {
+      ...summary,
+      exporters,
+      ...(skipped.length > 0 && { skipAgesMs }),
+      ...(repeatedRuns.length > 0 && { repeatedRuns }),
+    };
   }
 
   /** Brings the pins up to date before a stop that the updater causes. Never throws. */
@@ -242,7 +242,7 @@ export class PositionGuard {
       const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled, retryMs: reader.retryMs };
       const savesMs = (!isNewRun && before?.savesMs) || [];
       const [positions, isBehind] = [followPositions(before?.positions, now), isStalled || now.queue !== "open"];
-      return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };
+      return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin, logs: before?.logs };
     });
     if (isNewRun) {
       const drained = readersOfDrainedQueues(reading, counted, (it) => sizeOf(files, queueFileName(it)));
@@ -250,7 +250,8 @@ export class PositionGuard {
       this.rewinds.noteStart(this.followed);
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
-    await this.protect(skips, run);
+    for (const skip of skips) this.rewinds.add(skip, times.nowMs - times.uptimeMs);
+    await this.protect(run);
 
     const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
     const isBusy = this.followed.some(
@@ -260,8 +261,7 @@ export class PositionGuard {
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
   }
 
-  private async protect(skips: readonly Skip[], run: string): Promise<void> {
-    for (const skip of skips) this.rewinds.add(skip);
+  private async protect(run: string): Promise<void> {
     for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
     // Each poll opens the log files anew, so `files` is outdated by now.
     const logs = openLogsOf(
@@ -275,19 +275,17 @@ export class PositionGuard {
       await this.leave(false).catch(this.warn);
   }
 
-  /** With the files that can get lines while no updater runs, even if they have long had none. */
+  /** With the files that can get lines before the next restart, even if they have long had none. */
   private async leave(isShutdown: boolean): Promise<void> {
-    const { receivers, ...left } = this.lastPositions();
-    const listed: LastReceiver[] = [];
-    for (const it of receivers) {
+    for (const it of this.followed) {
       const save = { ...it.positions.kept, previousMs: undefined };
       const logs = await this.search(() => listIdentified(it.reader.files, save, (path) => !isArchive(path)));
-      listed.push({ ...it, logs });
+      it.logs = logs ?? it.logs;
     }
-    await leavePositions(this.deps.folder, { ...left, isShutdown, receivers: listed });
+    await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown });
   }
 
-  private lastPositions(): Omit<LastPositions, "receivers"> & { receivers: (Followed & LastReceiver)[] } {
+  private lastPositions(): LastPositions {
     const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
     return { readMs: this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs), isShutdown: false, receivers };
   }

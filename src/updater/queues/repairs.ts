@@ -1,5 +1,6 @@
 /** Follows skipped lines until the collector has read them again, also across restarts of the updater. */
 import { z } from "zod";
+import { FLOW_LIMITS } from "../../domain/data-flow/wire.ts";
 import type { Save } from "../../domain/updater/log-positions.ts";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 import type { Search } from "./briefly.ts";
@@ -12,12 +13,15 @@ import type { Skip } from "./skipped-lines.ts";
 
 const STATE_FILE = "skipped-lines.json";
 export const GONE = "a log file with skipped lines may be gone";
+export const ABANDONED = "cannot repeat the log lines that may have been skipped";
 
 const Repair = z.object({
   /** The storage file, and what the receiver looked for. */
   path: z.string(),
   selection: z.string(),
   savedMs: z.number(),
+  /** When the collectors started whose predecessors may have skipped lines. */
+  startsMs: z.array(z.number()),
   /** The files that can have skipped lines. */
   logs: StoredLogs,
   /** Until the receiver's files are listed: those that it had before, some of which may be gone. */
@@ -66,14 +70,15 @@ export class Repairs {
   /** An earlier repair of the receiver ends with this one, whose pin also covers what that has yet to read. */
   begin(
     { reader, file, pin }: Pinned,
-    { save, archives, earlier = new Map() }: Omit<Skip, "id"> & { save: Save },
+    { save, startMs, archives, earlier = new Map() }: Omit<Skip, "id"> & { save: Save; startMs: number },
   ): void {
-    if (this.all.get(reader.id)?.selection !== reader.selection) this.giveUp(reader.id);
-    const { logs = [], opened, lost = [] } = this.all.get(reader.id) ?? {};
+    if (this.all.get(reader.id)?.selection !== reader.selection) this.reports.finalize(reader.id);
+    const { logs = [], opened, lost = [], startsMs = [] } = this.all.get(reader.id) ?? {};
     this.all.set(reader.id, {
       path: file.path,
       selection: reader.selection,
       savedMs: save.savedMs,
+      startsMs: [...startsMs, startMs].slice(-FLOW_LIMITS.skips),
       logs: [...(archives ?? []), ...logs],
       opened: archives === undefined ? [...earlier, ...(pin?.logs ?? []), ...(opened ?? [])] : opened,
       isRepeating: false,
@@ -89,6 +94,11 @@ export class Repairs {
       if (file?.path !== repair.path) this.giveUp(id);
       else if (pinStateOf(file) === "leftover") repair.isRepeating = true;
     }
+  }
+
+  /** Reports a possible loss for the restarts of the receiver's repair, and for the one before `startMs`. */
+  report(id: string, startMs?: number): void {
+    this.reports.add(id, [...(this.all.get(id)?.startsMs ?? []), ...(startMs === undefined ? [] : [startMs])]);
   }
 
   /** Its reports stay. */
@@ -128,19 +138,21 @@ export class Repairs {
     const [{ id, selection }, { kept, needsPin }, { log }] = [it.reader, it.positions, this.folder];
     const repair = this.all.get(id);
     if (repair === undefined) return;
-    if (!repair.isRepeating) return this.giveUp(id);
+    if (!repair.isRepeating) return this.fail(id, { reason: "the collector has not started from the pin" }, ABANDONED);
     if (needsPin || it.isBehind || !kept.isSafe || kept.savedMs <= repair.savedMs) return;
-    if (repair.selection !== selection) return this.giveUp(id);
     await this.list(it, kept);
     const missing = await this.findMissing(it, kept);
     if (missing === undefined) return;
-    if (missing.length > 0) {
-      if (!this.reports.has(id)) this.reports.add(id);
-      log.warn({ receiver: id, files: somePaths(missing) }, GONE);
-    } else {
-      this.reports.withdraw(id);
-      log.info({ receiver: id }, "the collector has repeated the skipped log lines");
-    }
+    if (missing.length > 0) return this.fail(id, { files: somePaths(missing) }, GONE);
+    // Other settings than the patterns can keep a receiver from reading a file.
+    if (repair.selection === selection) this.reports.withdraw(id);
+    log.info({ receiver: id }, "the collector has read its log files again from the pin");
+    this.giveUp(id);
+  }
+
+  private fail(id: string, fields: object, message: string): void {
+    if (!this.reports.has(id)) this.report(id);
+    this.folder.log.warn({ receiver: id, ...fields }, message);
     this.giveUp(id);
   }
 

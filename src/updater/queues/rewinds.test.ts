@@ -44,7 +44,7 @@ function findSkip({ compression = "auto", isKnownByInode = false } = {}) {
   };
   let { repairs, rewinds } = startUpdater();
   const known = { path, inode: String(statSync(path).ino), offset: 0 };
-  rewinds.add({ id: "file_log", save, archives: isKnownByInode ? new Map([["id", known]]) : undefined });
+  rewinds.add({ id: "file_log", save, archives: isKnownByInode ? new Map([["id", known]]) : undefined }, 7);
   const check = async (atMs: number, how: "ends" | "is late" | "hangs") => {
     [nowMs, outcome] = [atMs, how];
     await rewinds.advance([receiver], new Map());
@@ -53,6 +53,7 @@ function findSkip({ compression = "auto", isKnownByInode = false } = {}) {
   return {
     path,
     check,
+    findsAnother: (startMs: number) => rewinds.add({ id: "file_log", save }, startMs),
     restartUpdater: async () => {
       await repairs.store();
       ({ repairs, rewinds } = startUpdater());
@@ -63,10 +64,10 @@ function findSkip({ compression = "auto", isKnownByInode = false } = {}) {
       rewinds.noteStart([receiver]);
     },
     /** Returns the next report's news. */
-    catchUp: async () => {
+    catchUp: async (selection = receiver.reader.selection) => {
       outcome = "ends";
       const positions = { ...receiver.positions, kept: { ...save, savedMs: 6 }, needsPin: false };
-      await rewinds.advance([{ ...receiver, positions }], new Map());
+      await rewinds.advance([{ ...receiver, reader: { ...receiver.reader, selection }, positions }], new Map());
       return repairs.reports.take("last");
     },
   };
@@ -155,10 +156,35 @@ test.each([
   expect((await catchUp()).repeatedRuns).toEqual(runs);
 });
 
-test("a file that is deleted before the collector has caught up is reported", async () => {
-  const { path, check, restartCollector, catchUp } = findSkip();
+test("a file that is deleted before the collector has caught up is reported for each restart that skipped", async () => {
+  const { path, check, findsAnother, restartCollector, restartUpdater, catchUp } = findSkip();
   await check(0, "ends");
+  restartCollector("its own positions");
+  findsAnother(9);
+  await check(1_000, "ends");
   restartCollector("the pin");
+  await restartUpdater();
   rmSync(path);
-  expect((await catchUp()).skipped).toEqual(["file_log"]);
+  expect(await catchUp()).toMatchObject({ skipped: ["file_log"], startsMs: [7, 9] });
 });
+
+test("a skip is reported if the next collector has not started from the pin", async () => {
+  const { check, restartCollector, catchUp } = findSkip();
+  await check(0, "ends");
+  restartCollector("its own positions");
+  expect(await catchUp()).toMatchObject({ skipped: ["file_log"], startsMs: [7] });
+});
+
+test.each([
+  [false, []],
+  [true, ["file_log"]],
+])(
+  "what is reported after the receiver's settings have changed, with a deleted file: %s",
+  async (isDeleted, skipped) => {
+    const { path, check, restartCollector, catchUp } = findSkip();
+    await check(0, "ends");
+    restartCollector("the pin");
+    if (isDeleted) rmSync(path);
+    expect(await catchUp("other settings")).toMatchObject({ skipped });
+  },
+);

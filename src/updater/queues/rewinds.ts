@@ -8,7 +8,7 @@ import { findMissing } from "./missing-logs.ts";
 import { somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import type { Pinned } from "./pins.ts";
 import { hasRoom } from "./position-file.ts";
-import { GONE, type Repairs } from "./repairs.ts";
+import { ABANDONED, GONE, type Repairs } from "./repairs.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
 export type RewindDeps = {
@@ -21,6 +21,7 @@ export type RewindDeps = {
 export type Restart = () => Promise<string | undefined>;
 type Pending = Rewind &
   Pick<Skip, "archives" | "earlier"> & {
+    startMs: number;
     hasBegun?: true;
     /** It was reported that its files are missing, or cannot be searched. */
     mayLackFile?: true;
@@ -62,12 +63,13 @@ export class Rewinds {
     this.pending.clear();
   }
 
-  add({ id, save, archives, earlier }: Skip): void {
+  /** `startMs`: when the running collector started, on the wall clock. */
+  add({ id, save, archives, earlier }: Skip, startMs: number): void {
     const { clock, log } = this.deps;
     const file = archives?.values().next().value?.path;
     log.warn({ receiver: id, file }, "the collector stopped before its pin, and may have skipped log lines");
-    if (save === undefined) return this.abandon(id, "no earlier positions are known");
-    this.pending.set(id, { save, archives, earlier, sinceMs: clock.monotonicMs(), tries: 0 });
+    if (save === undefined) return this.abandon(id, "no earlier positions are known", startMs);
+    this.pending.set(id, { save, archives, earlier, startMs, sinceMs: clock.monotonicMs(), tries: 0 });
   }
 
   /** The positions that the pin must follow. */
@@ -98,7 +100,6 @@ export class Rewinds {
         taken: positions.taken,
         isPinned: pin !== undefined,
         hasRoom: hasRoom(file),
-        isUnreported: this.repairs.reports.isUnsent(reader.id),
       });
       if (step.is === "abandon") this.abandon(reader.id, step.reason);
       if (step.is === "report") this.report(reader.id, {}, rewind.tries > 0 ? REFUSED : BEHIND);
@@ -149,15 +150,15 @@ export class Rewinds {
   }
 
   /** Reports a possible loss to the server, once for each skip. */
-  private report(id: string, fields: object, message: string): void {
+  private report(id: string, fields: object, message: string, startMs?: number): void {
     const rewind = this.pending.get(id);
-    if (rewind?.reportedMs === undefined) this.repairs.reports.add(id);
-    if (rewind !== undefined) rewind.reportedMs ??= this.deps.clock.monotonicMs();
+    if (!rewind?.isReported) this.repairs.report(id, startMs);
+    if (rewind !== undefined) rewind.isReported = true;
     this.deps.log.warn({ receiver: id, ...fields }, message);
   }
 
-  private abandon(id: string, reason: string): void {
-    this.report(id, { reason }, "cannot repeat the log lines that may have been skipped");
+  private abandon(id: string, reason: string, startMs?: number): void {
+    this.report(id, { reason }, ABANDONED, startMs);
     this.pending.delete(id);
     this.repairs.giveUp(id);
   }

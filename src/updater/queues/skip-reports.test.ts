@@ -5,7 +5,7 @@ const takeFour = (reports: SkipReports, run: string) => [1, 2, 3, 4].map(() => r
 
 test("a skip is in three reports, and so is its withdrawal", () => {
   const reports = new SkipReports();
-  reports.add("file_log");
+  reports.add("file_log", [1]);
   expect(takeFour(reports, "a").map((it) => it.skipped)).toEqual([["file_log"], ["file_log"], ["file_log"], []]);
   reports.withdraw("file_log");
   expect(takeFour(reports, "b").map((it) => it.repeatedRuns)).toEqual([["a"], ["a"], ["a"], []]);
@@ -13,18 +13,18 @@ test("a skip is in three reports, and so is its withdrawal", () => {
 
 test("a skip that is repeated before its report is never reported", () => {
   const reports = new SkipReports();
-  reports.add("file_log");
+  reports.add("file_log", [1]);
   reports.withdraw("file_log");
   expect(reports.take("a")).toEqual(NO_NEWS);
 });
 
 test("a repair withdraws neither a final report nor that of another receiver", () => {
   const reports = new SkipReports();
-  reports.add("file_log/one");
+  reports.add("file_log/one", [1]);
   reports.finalize("file_log/one");
   reports.take("a");
-  reports.add("file_log/one");
-  reports.add("file_log/two");
+  reports.add("file_log/one", [1]);
+  reports.add("file_log/two", [1]);
   reports.take("b");
   reports.withdraw("file_log/one");
   expect(reports.take("c")).toEqual(NO_NEWS);
@@ -35,8 +35,8 @@ test("a repair withdraws neither a final report nor that of another receiver", (
 
 test("a final report keeps its run from being withdrawn", () => {
   const reports = new SkipReports();
-  reports.add("file_log/one");
-  reports.add("file_log/two");
+  reports.add("file_log/one", [1]);
+  reports.add("file_log/two", [1]);
   reports.finalize("file_log/two");
   reports.take("a");
   reports.take("b");
@@ -46,9 +46,9 @@ test("a final report keeps its run from being withdrawn", () => {
 
 test("a withdrawal ends when its run has a new report", () => {
   const reports = new SkipReports();
-  reports.add("file_log");
+  reports.add("file_log", [1]);
   reports.take("a");
   reports.withdraw("file_log");
-  reports.add("file_log");
+  reports.add("file_log", [1]);
   expect(takeFour(reports, "a").map((it) => it.repeatedRuns)).toEqual([["a"], [], [], []]);
 });

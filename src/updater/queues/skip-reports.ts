@@ -1,11 +1,14 @@
 /** Reports lines that may have been skipped, and withdraws a report once the collector has repeated them. */
 import { z } from "zod";
 
-/** `run`: that of the flow reports which had it. `isFinal`: its lines will not be repeated. */
 const SkipReport = z.object({
   receiver: z.string(),
+  /** When the collectors after its restarts started, on the wall clock. */
+  startsMs: z.array(z.number()),
+  /** That of the flow reports which had it. */
   run: z.string().optional(),
   sent: z.number(),
+  /** Its lines will not be repeated. */
   isFinal: z.boolean(),
 });
 /** `withdrawn`: how often each run has yet to be named. */
@@ -16,8 +19,8 @@ export const StoredReports = z.object({
 type Reports = z.infer<typeof StoredReports>;
 
 /** `skipped`: the IDs of receivers. */
-type SkipNews = { skipped: string[]; repeatedRuns: string[] };
-export const NO_NEWS: SkipNews = { skipped: [], repeatedRuns: [] };
+type SkipNews = { skipped: string[]; startsMs: number[]; repeatedRuns: string[] };
+export const NO_NEWS: SkipNews = { skipped: [], startsMs: [], repeatedRuns: [] };
 
 /** A flow report can get lost with its connection. */
 const TIMES_SENT = 3;
@@ -25,16 +28,12 @@ const TIMES_SENT = 3;
 export class SkipReports {
   state: Reports = { standing: [], withdrawn: [] };
 
-  add(receiver: string): void {
-    this.state.standing.push({ receiver, sent: 0, isFinal: false });
+  add(receiver: string, startsMs: readonly number[]): void {
+    this.state.standing.push({ receiver, startsMs: [...startsMs], sent: 0, isFinal: false });
   }
 
   has(receiver: string): boolean {
     return this.openOf(receiver).length > 0;
-  }
-
-  isUnsent(receiver: string): boolean {
-    return this.openOf(receiver).some((it) => it.run === undefined);
   }
 
   /** No later repair withdraws the receiver's reports so far. */
@@ -64,7 +63,11 @@ export class SkipReports {
         times > 1 && (it !== run || due.length === 0) ? [[it, times - 1] as [string, number]] : [],
       ),
     };
-    return { skipped: due.map((it) => it.receiver), repeatedRuns: withdrawn.map(([it]) => it) };
+    return {
+      skipped: due.map((it) => it.receiver),
+      startsMs: [...new Set(due.flatMap((it) => it.startsMs))],
+      repeatedRuns: withdrawn.map(([it]) => it),
+    };
   }
 
   private openOf(receiver: string): Reports["standing"] {

@@ -27,7 +27,7 @@ export type Receiver = {
   closedMs?: number | undefined;
   /** From then on, collectors may have come and gone while no updater ran. */
   unwatchedMs?: number;
-  /** Its files at that time. */
+  /** Its files, as last listed. */
   logs?: OpenLogs | undefined;
 };
 export type Skip = {
@@ -36,7 +36,7 @@ export type Skip = {
   save: Save | undefined;
   /** The only files with skipped lines, if that is known. */
   archives?: OpenLogs | undefined;
-  /** The files from before a time without an updater. */
+  /** The files from before the restart. */
   earlier?: OpenLogs | undefined;
 };
 type Suspect = Pick<Skip, "id" | "earlier"> & { before: Positions | undefined; hasDrained: boolean };
@@ -81,9 +81,8 @@ export class SkippedLines {
       const before = earlier.find((it) => it.file.path === file.path);
       const older = before && undecided.find((it) => it.id === id);
       // An updater that was running has seen the queue itself.
-      const unwatched = before?.unwatchedMs === undefined ? undefined : before;
-      const hasDrained = unwatched !== undefined && drained.includes(id);
-      const suspect = { id, before: before?.positions, hasDrained, earlier: unwatched?.logs };
+      const hasDrained = before?.unwatchedMs !== undefined && drained.includes(id);
+      const suspect = { id, before: before?.positions, hasDrained, earlier: before?.logs };
       return older ?? (isUnpinnedRestart(file, before, start) ? suspect : []);
     });
     this.folders = { readers: now.map((it) => it.reader), sinceMs: uptimeMs };

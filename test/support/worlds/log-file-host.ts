@@ -232,6 +232,8 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
     },
     /** Whether the collector's next report says that the one before it may have skipped lines. */
     reportsSkipped: async () => (await report()).exporters.some((it) => it.skippedLines),
+    /** When the collectors after those restarts started. */
+    reportedStarts: async () => ((await report()).skipAgesMs ?? []).map((it) => Date.now() - it),
     reportsKept: async () => (await report(true)).exporters.some((it) => it.keepsLines),
     reportsRepeated: async () => (await report()).repeatedRuns !== undefined,
   };
