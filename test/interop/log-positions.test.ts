@@ -127,6 +127,25 @@ describe.skipIf(cannotRun).concurrent("a full queue", () => {
     await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
   });
 
+  it("is reported if a file is deleted during a pinned restart", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(100, 2_000);
+    await host.refuses();
+    await host.is("pinned");
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
+    await host.stop("SIGINT");
+    const path = join(host.folder, "app.log");
+    rmSync(path);
+    await host.start();
+    await test.expect.poll(guard.reportsSkipped, PATIENT).toBe(true);
+    test.expect(guard.warnings).toContainEqual({ receiver: "file_log/shop/api", files: [path] });
+  });
+
   it("is pinned before a stop, in room that was reserved for a full disk", async (test) => {
     const host = await startHost(test);
     const { check, end } = host.startGuard();

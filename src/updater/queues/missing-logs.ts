@@ -9,10 +9,12 @@ import { joinLogs, listLogs, type OpenLog, type OpenLogs } from "./open-logs.ts"
 
 type Entry = [string, OpenLog];
 
+export const GONE = "a log file with skipped lines may be gone";
+
 /** A truncated file gets another ID, and a renamed one does not. An empty file has no lines to lose. */
-function identified(path: string, found: Head, save: Save): Entry[] {
+function identified(path: string, found: Head, save: Save | undefined): Entry[] {
   const start = fingerprintOf(found.head);
-  const log = { path, inode: found.inode, offset: found.size, start, isFinished: hasFinished(save, found) };
+  const log = { path, inode: found.inode, offset: found.size, start, isFinished: save && hasFinished(save, found) };
   return start.length === 0 ? [] : [[`${found.inode} ${start.sha256}`, log]];
 }
 
@@ -36,23 +38,22 @@ export async function identify(open: OpenLogs, known: OpenLogs, files: FileRecei
   return new Map(logs);
 }
 
-async function identifyListed(listed: Iterable<Entry>, save: Save): Promise<OpenLogs> {
+const placeOf = ({ inode, offset, path }: OpenLog): string => `${inode} ${offset} ${path}`;
+
+/** Adds the first bytes to listed files. Those that are `known` with the same size are not read again. */
+export async function identifyListed(
+  listed: Iterable<Entry>,
+  save?: Save,
+  known: OpenLogs = new Map(),
+): Promise<OpenLogs> {
+  const unchanged = new Map([...known].map((entry) => [placeOf(entry[1]), entry]));
   const logs: Entry[] = [];
-  for (const [id, log] of listed) {
-    const found = await readHead(log.path);
-    logs.push(...(found === undefined ? [[id, log] satisfies Entry] : identified(log.path, found, save)));
+  for (const entry of listed) {
+    const [path, same] = [entry[1].path, unchanged.get(placeOf(entry[1]))];
+    const found = same?.[1].start === undefined ? await readHead(path) : undefined;
+    logs.push(...(found === undefined ? [same ?? entry] : identified(path, found, save)));
   }
   return new Map(logs);
-}
-
-/** The receiver's files, whether or not it has them open. `isWanted` selects by the path. */
-export async function listIdentified(
-  files: FileReceiver,
-  save: Save,
-  isWanted: (path: string) => boolean = () => true,
-): Promise<OpenLogs> {
-  const wanted = [...(await listLogs(files))].filter(([, it]) => isWanted(it.path));
-  return identifyListed(wanted, save);
 }
 
 /** The files that can have lines after `save`. `earlier`: files that the receiver had, some of which may be gone. */

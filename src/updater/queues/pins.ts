@@ -3,7 +3,7 @@ import { isAsGood, type FileReader, type Save } from "../../domain/updater/log-p
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import { createSearch, type Search } from "./briefly.ts";
-import { findMissing, identify } from "./missing-logs.ts";
+import { findMissing, GONE, identify } from "./missing-logs.ts";
 import { joinLogs, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { pin, pinStateOf, reserve, reservedBytes, unpin } from "./position-file.ts";
 import type { Receiver } from "./skipped-lines.ts";
@@ -44,6 +44,14 @@ export class Pins {
   /** Whether the next collector would find the lines after the pins. */
   async findsLogs(receivers: readonly Pinned[]): Promise<boolean> {
     return (await this.reportSearch(() => this.hasLogs(receivers))) === true;
+  }
+
+  /** Whether a collector that has just started from the pin lacks one of its files. */
+  async hasLostLogs({ reader, pin }: Pinned): Promise<boolean> {
+    if (pin === undefined) return false;
+    const files = somePaths(await this.checkSearch(() => findMissing(pin.logs, reader.files, pin.save)));
+    if (files.length > 0) this.deps.log.warn({ receiver: reader.id, files }, GONE);
+    return files.length > 0;
   }
 
   private async hasLogs(receivers: readonly Pinned[]): Promise<boolean> {

@@ -25,10 +25,10 @@ import type { CollectorWatch } from "../host/collector-watch.ts";
 import { everySecond } from "../host/every-second.ts";
 import { descriptorsOf } from "../host/ports.ts";
 import type { ShutdownProbe } from "../host/shutdown.ts";
-import { briefly, createSearch, type Search } from "./briefly.ts";
+import { briefly, createSearch } from "./briefly.ts";
 import { createRenewal, leavePositions, readPositions, resumeFrom, type LastPositions } from "./last-positions.ts";
 import { isArchive } from "./log-head.ts";
-import { listIdentified } from "./missing-logs.ts";
+import { LogLists } from "./log-lists.ts";
 import { openLogsOf } from "./open-logs.ts";
 import { Pins, type Pin, type Pinned } from "./pins.ts";
 import {
@@ -71,7 +71,7 @@ export class PositionGuard {
   private followed: Followed[] = [];
   /** The storage files of the last check, also if it could read nothing else. */
   private open: OpenFile[] = [];
-  private readonly search: Search;
+  private readonly lists: LogLists;
   private readonly pins: Pins;
   private readonly skipped: SkippedLines;
   private readonly repairs: Repairs;
@@ -91,7 +91,7 @@ export class PositionGuard {
   constructor(deps: PositionDeps) {
     this.deps = deps;
     this.startedMs = this.readMs = deps.clock.monotonicMs();
-    this.search = createSearch(deps.clock);
+    this.lists = new LogLists(deps.clock);
     this.pins = new Pins(deps, this.warn, () => (this.warning = ""));
     this.skipped = new SkippedLines(createSearch(deps.clock));
     const search = createSearch(deps.clock);
@@ -229,7 +229,7 @@ export class PositionGuard {
     const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
     const times = { nowMs: this.nowMs(), bootMs: this.nowMs() - uptime() * 1_000, uptimeMs: reading.uptimeMs };
     const { earlier, skips = [] } = resumeFrom(this.left, { ...times, watchedMs: reading.toMs - this.startedMs });
-    const known: readonly Known[] = earlier ?? (isStale ? [] : this.followed);
+    const known: readonly Known[] = earlier ?? (isStale ? [] : this.withLists());
     this.left = undefined;
     // A queue that is nearly full has still taken every line.
     const counted = (reading.lineQueues ?? []).map((it) => ({ ...it, isFull: false }));
@@ -242,7 +242,7 @@ export class PositionGuard {
       const now = { ...save, ...progressOf(reader.id), atMs, archives, isNewRun, isStalled, retryMs: reader.retryMs };
       const savesMs = (!isNewRun && before?.savesMs) || [];
       const [positions, isBehind] = [followPositions(before?.positions, now), isStalled || now.queue !== "open"];
-      return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin, logs: before?.logs };
+      return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };
     });
     if (isNewRun) {
       const drained = readersOfDrainedQueues(reading, counted, (it) => sizeOf(files, queueFileName(it)));
@@ -250,8 +250,9 @@ export class PositionGuard {
       this.rewinds.noteStart(this.followed);
     }
     skips.push(...(await this.skipped.find(progressOf, gzipped, reading.uptimeMs)));
-    for (const skip of skips) this.rewinds.add(skip, times.nowMs - times.uptimeMs);
-    await this.protect(run);
+    const startMs = times.nowMs - times.uptimeMs;
+    for (const skip of skips) this.rewinds.add(skip, startMs);
+    await this.protect(run, startMs, isNewRun);
 
     const isFilling = reading.exporters.some((it) => it.signal === "logs" && isLong(it));
     const isBusy = this.followed.some(
@@ -261,32 +262,36 @@ export class PositionGuard {
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
   }
 
-  private async protect(run: string): Promise<void> {
+  private async protect(run: string, startMs: number, isNewRun: boolean): Promise<void> {
+    // The update replaces the pins from which a new collector has started.
+    const fromPins = this.followed.flatMap((it) => (isNewRun && pinStateOf(it.file) === "leftover" ? { ...it } : []));
     for (const it of this.followed) it.positions = this.rewinds.positionsOf(it);
     // Each poll opens the log files anew, so `files` is outdated by now.
     const logs = openLogsOf(
       this.followed.some((it) => it.positions.needsPin) ? descriptorsOf(Number.parseInt(run)) : [],
     );
     await this.pins.update(this.followed, logs);
+    for (const it of fromPins)
+      if (await this.pins.hasLostLogs(it)) this.repairs.reports.add(it.reader.id, [startMs], true);
     await this.rewinds.advance(this.followed, logs);
     await this.repairs.store().catch(this.warn);
     // Until a restart is cleared, the next updater needs the positions from before it.
     if (!this.skipped.isUndecided() && this.isRenewalDue(this.lastPositions(), run))
       await this.leave(false).catch(this.warn);
+    else await this.lists.renew(this.followed, false).catch(this.warn);
   }
 
-  /** With the files that can get lines before the next restart, even if they have long had none. */
   private async leave(isShutdown: boolean): Promise<void> {
-    for (const it of this.followed) {
-      const save = { ...it.positions.kept, previousMs: undefined };
-      const logs = await this.search(() => listIdentified(it.reader.files, save, (path) => !isArchive(path)));
-      it.logs = logs ?? it.logs;
-    }
+    await this.lists.renew(this.followed, true);
     await leavePositions(this.deps.folder, { ...this.lastPositions(), isShutdown });
   }
 
+  private withLists(): Known[] {
+    return this.followed.map((it) => ({ ...it, logs: this.lists.of(it) }));
+  }
+
   private lastPositions(): LastPositions {
-    const receivers = this.followed.map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
+    const receivers = this.withLists().map((it) => ({ ...it, isRewinding: this.rewinds.has(it) }));
     return { readMs: this.nowMs() - (this.deps.clock.monotonicMs() - this.readMs), isShutdown: false, receivers };
   }
 

@@ -4,7 +4,7 @@ import { FLOW_LIMITS } from "../../domain/data-flow/wire.ts";
 import type { Save } from "../../domain/updater/log-positions.ts";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing, listUnfinished } from "./missing-logs.ts";
+import { findMissing, GONE, listUnfinished } from "./missing-logs.ts";
 import { somePaths, StoredLog, StoredLogs, type OpenLog } from "./open-logs.ts";
 import type { Pinned } from "./pins.ts";
 import { pinStateOf } from "./position-file.ts";
@@ -12,7 +12,6 @@ import { SkipReports, StoredReports } from "./skip-reports.ts";
 import type { Skip } from "./skipped-lines.ts";
 
 const STATE_FILE = "skipped-lines.json";
-export const GONE = "a log file with skipped lines may be gone";
 export const ABANDONED = "cannot repeat the log lines that may have been skipped";
 
 const Repair = z.object({

@@ -4,11 +4,11 @@ import { decideRewind, isSearchOverdue, type Rewind } from "../../domain/updater
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { Search } from "./briefly.ts";
-import { findMissing } from "./missing-logs.ts";
+import { findMissing, GONE } from "./missing-logs.ts";
 import { somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import type { Pinned } from "./pins.ts";
 import { hasRoom } from "./position-file.ts";
-import { ABANDONED, GONE, type Repairs } from "./repairs.ts";
+import { ABANDONED, type Repairs } from "./repairs.ts";
 import type { Receiver, Skip } from "./skipped-lines.ts";
 
 export type RewindDeps = {

@@ -28,8 +28,8 @@ const TIMES_SENT = 3;
 export class SkipReports {
   state: Reports = { standing: [], withdrawn: [] };
 
-  add(receiver: string, startsMs: readonly number[]): void {
-    this.state.standing.push({ receiver, startsMs: [...startsMs], sent: 0, isFinal: false });
+  add(receiver: string, startsMs: readonly number[], isFinal = false): void {
+    this.state.standing.push({ receiver, startsMs: [...startsMs], sent: 0, isFinal });
   }
 
   has(receiver: string): boolean {
