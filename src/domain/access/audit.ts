@@ -24,6 +24,13 @@ export const auditVerdict = z.object({
   ok: z.boolean(),
   rows: z.int().describe("Number of entries whose hash was verified."),
   head: z.object({ seq: z.string(), hash: z.string() }).nullable(),
+  pruned: z
+    .object({
+      rows: z.int().describe("Number of deleted entries, estimated from the number of the oldest remaining one."),
+      until: time.describe("Time of the oldest remaining entry. A given head also verifies this time."),
+    })
+    .optional()
+    .describe("Set if an intact chain has lost its oldest entries. Only `database.keepAuditFor` should cause that."),
   firstBad: z
     .object({ seq: z.string().nullable(), because: z.enum(["changed", "missing_before", "head_not_found"]) })
     .nullable(),

@@ -90,23 +90,27 @@ export async function* exportAudit(
 }
 
 export type ChainHead = { seq: bigint; hash: string };
+/** Taken from the oldest remaining row, because whoever can write to the database can forge a prune entry. */
+type Pruned = { rows: number; until: Date };
 export type ChainVerdict =
-  | { ok: true; rows: number; head: ChainHead | null }
+  | { ok: true; rows: number; head: ChainHead | null; pruned: Pruned | undefined }
   | { ok: false; rows: number; seq: bigint | null; because: "changed" | "missing_before" | "head_not_found" };
 
 const PAGE = 2_000;
 const GENESIS = Buffer.alloc(32);
 
 /**
- * Recomputes the whole chain in one snapshot. Detects changed rows, and rows removed from the start or the middle. Rows
- * removed from the end are detected only with `expectHead`, an earlier head hash from the log or metrics.
+ * Recomputes the whole chain in one snapshot. Detects changed rows, and rows removed from the start or the middle. A
+ * start that a prune entry accounts for is reported instead. Rows removed from the end are detected only with
+ * `expectHead`, an earlier head hash from the log or metrics.
  */
 export async function verifyAudit(pool: Pool, expectHead?: string): Promise<ChainVerdict> {
   return readConsistently(pool, async (tx) => {
     let prev = await readChainStart(tx);
     let head: ChainHead | null = null;
     let rows = 0;
-    let found = expectHead === undefined || (!prev.equals(GENESIS) && expectHead === prev.toString("hex"));
+    let found = expectHead === undefined;
+    const pruned = prev.equals(GENESIS) ? undefined : await readPruned(tx);
     for (;;) {
       const page = await chainPage(tx, head?.seq ?? 0n);
       for (const row of page) {
@@ -123,7 +127,7 @@ export async function verifyAudit(pool: Pool, expectHead?: string): Promise<Chai
       }
       if (page.length < PAGE) break;
     }
-    return found ? { ok: true, rows, head } : { ok: false, rows, seq: null, because: "head_not_found" };
+    return found ? { ok: true, rows, head, pruned } : { ok: false, rows, seq: null, because: "head_not_found" };
   });
 }
 
@@ -135,6 +139,9 @@ async function readChainStart(db: Db): Promise<Buffer> {
   );
   return rows[0] === undefined ? GENESIS : Buffer.from(rows[0].hash ?? "", "hex");
 }
+
+const readPruned = async (db: Db): Promise<Pruned | undefined> =>
+  (await db.query<Pruned>("select (seq - 1)::float8 as rows, at as until from audit order by seq limit 1")).rows[0];
 
 /** The newest row's number and hash, for log and metrics. */
 export async function auditHead(db: Db): Promise<ChainHead | null> {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { verifyAudit } from "../../../src/store/auth/audit-read.ts";
-import { appendAudits, audit, canonicalRow, type AuditEntry } from "../../../src/store/auth/audit.ts";
+import { appendAudits, audit, canonicalRow, PRUNED, type AuditEntry } from "../../../src/store/auth/audit.ts";
 import { transaction } from "../../../src/store/database.ts";
 import { createToken, sessionOf } from "../../support/fleet-tokens.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -73,6 +73,17 @@ describe("the audit chain", () => {
     await spoil("delete from audit where seq >= 4");
     expect(await verify()).toMatchObject({ ok: true, rows: 3 });
     expect(await verify(head.hash)).toMatchObject({ ok: false, firstBad: { seq: null, because: "head_not_found" } });
+  });
+  it("reports a pruned beginning whatever the prune entry claims, and accepts no pruned head", async () => {
+    const { pool } = api.database;
+    const { rows } = await pool.query<{ hash: string }>("select encode(hash, 'hex') as hash from audit order by seq");
+    const [lastHash, head] = [rows[2]?.hash, rows[4]?.hash];
+    expect(await verify(head)).not.toHaveProperty("pruned");
+    await spoil("delete from audit where seq <= 3");
+    const detail = { deleted: 0, before: new Date(0), lastHash };
+    await audit(pool, { ...PRUNED, principal: "system", outcome: "accepted", detail }, new Date(0));
+    expect(await verify(head)).toMatchObject({ ok: true, pruned: { rows: 3, until: "2026-11-29T02:04:00.000Z" } });
+    expect(await verify(lastHash)).toMatchObject({ ok: false, firstBad: { because: "head_not_found" } });
   });
   it("is checked over more rows than one page", async () => {
     const { pool } = api.database;

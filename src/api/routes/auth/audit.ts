@@ -117,5 +117,11 @@ async function* linesOf(rows: ReturnType<typeof exportAudit>, visible: FleetLimi
 
 const showVerdict = (it: ChainVerdict): z.output<typeof auditVerdict> =>
   it.ok
-    ? { ok: true, rows: it.rows, head: it.head && { seq: it.head.seq.toString(), hash: it.head.hash }, firstBad: null }
+    ? {
+        ok: true,
+        rows: it.rows,
+        head: it.head && { seq: it.head.seq.toString(), hash: it.head.hash },
+        firstBad: null,
+        ...(it.pruned && { pruned: { rows: it.pruned.rows, until: it.pruned.until.toISOString() } }),
+      }
     : { ok: false, rows: it.rows, head: null, firstBad: { seq: it.seq?.toString() ?? null, because: it.because } };

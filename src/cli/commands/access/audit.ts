@@ -77,11 +77,15 @@ async function verify(context: Context, head: string | undefined): Promise<void>
   const verdict = await answered(
     (await context.api()).GET("/api/v1/audit/verify", { params: { query: given({ head }) } }),
   );
-  const { firstBad } = verdict;
+  const { firstBad, pruned } = verdict;
+  const deleted =
+    pruned === undefined
+      ? ""
+      : `\nPruned: about ${plural(pruned.rows, "entry", "entries")} before ${shortTime(pruned.until)}. Check that database.keepAuditFor explains this.`;
   if (!verdict.ok) context.exitCode(1);
   context.show(verdict, () =>
     firstBad === null
-      ? `Audit log is intact: ${plural(verdict.rows, "entry", "entries")}, head ${verdict.head?.hash ?? "none"}`
+      ? `Audit log is intact: ${plural(verdict.rows, "entry", "entries")}, head ${verdict.head?.hash ?? "none"}${deleted}`
       : `Audit log verification FAILED${firstBad.seq === null ? "" : ` at entry ${firstBad.seq}`}, after ${plural(verdict.rows, "entry", "entries")}: ${BECAUSE[firstBad.because]}`,
   );
 }

@@ -8,6 +8,7 @@ import { Copy } from "../../ui/copy.tsx";
 import { Read } from "../../ui/read.tsx";
 import { Refresh } from "../../ui/refresh.tsx";
 import { Badge } from "../../ui/status.tsx";
+import { At } from "../../ui/time.tsx";
 import { readChain, type AuditVerdict } from "./audit-reads.ts";
 
 export function AuditChain() {
@@ -15,8 +16,8 @@ export function AuditChain() {
   return (
     <Card title="Hash chain" aside={<Refresh query={query} label="Verify again" />}>
       <Read query={query} what="hash chain">
-        {({ rows, head, firstBad }) =>
-          firstBad === null ? <Intact rows={rows} head={head} /> : <Broken rows={rows} {...firstBad} />
+        {({ rows, head, pruned, firstBad }) =>
+          firstBad === null ? <Intact rows={rows} head={head} pruned={pruned} /> : <Broken rows={rows} {...firstBad} />
         }
       </Read>
     </Card>
@@ -25,13 +26,19 @@ export function AuditChain() {
 
 const entries = (count: number): string => plural(count, "entry", "entries");
 
-function Intact({ rows, head }: Pick<AuditVerdict, "rows" | "head">) {
+function Intact({ rows, head, pruned }: Pick<AuditVerdict, "rows" | "head" | "pruned">) {
   if (head === null) return <p className="muted">The log has no entries to verify.</p>;
   return (
     <>
       <p>
         <Badge state="ok" label="Intact" /> Verified {entries(rows)}, up to entry {head.seq}.
       </p>
+      {pruned !== undefined && (
+        <p>
+          Pruned: about {entries(pruned.rows)} before <At at={pruned.until} />. Check that{" "}
+          <code>database.keepAuditFor</code> explains this.
+        </p>
+      )}
       <details>
         <summary>Head hash</summary>
         <p className="break">
