@@ -51,7 +51,9 @@ export const candidatesFor = (newcomer: Newcomer, namesakes: readonly Namesake[]
 /** An offline watched host, and an agent of the same host name that was first seen after it was last seen. */
 export type Succession = {
   earlier: Identity & { uid: string; version: string };
-  later: Identity & { uid: string; version: string; kind: AgentKind };
+  later: Identity & { uid: string; version: string; kind: AgentKind; succeeds: readonly string[] };
+  /** Whether both have connected from one network address. */
+  sharesAddress: boolean;
   /** The time from the disconnect of `earlier` to the first contact of `later`. Negative if both seemed connected. */
   gapMs: number;
 };
@@ -63,7 +65,9 @@ const MAX_OVERLAP_MS = 5 * 60_000;
  * A new snippet brings a new token, and the one for Kubernetes adds the namespace. A configuration can set the service
  * name. A managed collector reports no inputs, and takes over from whichever collector its host had.
  */
-function isSuccessor({ earlier, later, gapMs }: Succession): boolean {
+function isSuccessor({ earlier, later, gapMs, sharesAddress }: Succession): boolean {
+  // Anyone can claim a host name, so an unrelated token needs more evidence that this is the same machine.
+  if (!sharesAddress && ![later.credential, ...later.succeeds].includes(earlier.credential)) return false;
   const fitsNamespace = earlier.namespace === later.namespace || earlier.namespace === "" || later.namespace === "";
   if (!fitsNamespace || gapMs < -MAX_OVERLAP_MS) return false;
   if (later.kind !== "watched") return later.kind === "collector";

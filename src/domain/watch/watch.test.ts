@@ -174,7 +174,8 @@ describe("succession", () => {
 
   const pair = (from: string, to: string, more = {}, gapMs = 1_000): Succession => ({
     earlier: { ...identity, uid: from, version: "1", namespace: "a" },
-    later: { ...identity, uid: to, version: "1", namespace: "a", kind: "watched", ...more },
+    later: { ...identity, uid: to, version: "1", namespace: "a", kind: "watched", succeeds: [], ...more },
+    sharesAddress: true,
     gapMs,
   });
 
@@ -195,6 +196,15 @@ describe("succession", () => {
     ["the credential of another host", { hostCredential: "h" }, 1_000, 0],
   ])("a later collector with %s", (_, more, gapMs, merged) => {
     expect(pairSuccessions([pair("a", "b", more, gapMs)])).toHaveLength(merged);
+  });
+
+  test.each([
+    ["the same token", {}, 1],
+    ["a rotated token", { credential: "token:2", succeeds: [identity.credential] }, 1],
+    ["an unrelated token", { credential: "token:2" }, 0],
+    ["a supervisor and an unrelated token", { credential: "token:2", kind: "collector" }, 0],
+  ])("a later collector at another address with %s", (_, more, merged) => {
+    expect(pairSuccessions([{ ...pair("a", "b", more), sharesAddress: false }])).toHaveLength(merged);
   });
 
   test.each([

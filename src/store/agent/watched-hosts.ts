@@ -6,6 +6,7 @@ import {
   type Namesake,
   type Succession,
 } from "../../domain/watch/succession.ts";
+import { readPredecessors } from "../auth/agent-tokens.ts";
 import type { Db } from "../database.ts";
 import { isListening } from "../listen.ts";
 import { agentKind, isWatched } from "./agent-kind.ts";
@@ -44,6 +45,8 @@ export async function readSuccessions(db: Db): Promise<Succession[]> {
   const { rows } = await db.query<Succession>(
     `select jsonb_build_object(${identity("e")}) as earlier,
         jsonb_build_object(${identity("l")}, 'kind', ${agentKind("l")}) as later,
+        exists (select from agent_connections x join agent_connections y using (event, detail)
+          where x.uid = e.uid and y.uid = l.uid and event = 'connected') as "sharesAddress",
         (extract(epoch from l.first_seen_at
           - greatest(e.last_seen_at, (select max(at) from agent_connections where uid = e.uid))) * 1000)::float8 as "gapMs"
        from agents e cross join lateral (select * from agents m
@@ -54,6 +57,11 @@ export async function readSuccessions(db: Db): Promise<Succession[]> {
       where ${isWatched("e")} and not e.connected and e.host_name <> ''
       order by e.first_seen_at, l.first_seen_at limit ${MAX_ROWS}`,
   );
+  const predecessorsOf = await readPredecessors(
+    db,
+    rows.map(({ later }) => later.credential),
+  );
+  for (const { later } of rows) later.succeeds = predecessorsOf(later.credential);
   return rows;
 }
 

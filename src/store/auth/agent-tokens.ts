@@ -11,6 +11,12 @@ export async function withTokens<T extends { credential: string }>(db: Db, agent
   return agents.map((agent) => Object.assign(agent, found?.get(agent.credential)));
 }
 
+/** Returns a lookup of the credentials that each of these succeeds. */
+export async function readPredecessors(db: Db, credentials: string[]): Promise<(credential: string) => string[]> {
+  const found = credentials.length === 0 ? undefined : await readTokens(db, [...new Set(credentials)]);
+  return (credential) => found?.get(credential)?.earlierTokens?.map((it) => it.credential) ?? [];
+}
+
 async function readTokens(db: Db, credentials: readonly string[]): Promise<Map<string, TokenFacts>> {
   const { rows } = await db.query<{ credential: string; credentialName: string; earlierTokens: TokenName[] }>(
     `with recursive line as (

@@ -233,6 +233,30 @@ describe("a watched collector", () => {
     expect(await get("/overview")).toMatchObject({ counts: { watched: 2, watchedOffline: 0 } });
   });
 
+  it.each([
+    { later: "watched", isRotated: false },
+    { later: "managed", isRotated: false },
+    { later: "managed", isRotated: true },
+  ])(
+    "yields to a $later namesake at another address only if its token is rotated ($isRotated)",
+    async ({ later, isRotated }) => {
+      const { pool } = api.database;
+      const name = `${later}-${isRotated}`;
+      const [own, other] = [await opamp.enroll(`own-${name}`), await opamp.enroll(`other-${name}`)];
+      if (isRotated)
+        await pool.query("update enrollment_tokens set successor_of = $1 where id = $2", [own.id, other.id]);
+      const stopped = start("web-1", { token: own.token });
+      const [row] = await listed(1);
+      await stopped.stop();
+      await listed(0);
+      await pool.query("update agent_connections set detail = '192.0.2.1' where event = 'connected'");
+      start("web-1", { token: other.token, ...(later === "managed" && { capabilities: SUPERVISOR }) });
+      await listed(1);
+      await mergeSuccessions(pool);
+      await expect.poll(() => list("connected=false")).toMatchObject(isRotated ? [] : [{ uid: row?.uid }]);
+    },
+  );
+
   it("keeps its row if all hosts start with one copied instance_uid", async () => {
     const uid = newUid();
     start("web-1", { uid });
