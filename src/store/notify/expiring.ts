@@ -60,7 +60,11 @@ export async function readEndingTokens(db: Pick<Db, "query">): Promise<TokenFact
        from api_tokens where expires_at is not null
      union all
      select 'enrollment', t.id::text, t.name, ${MS("t.created_at")}, ${MS("t.expires_at")}, t.revoked_at is not null,
-        (select min(n.name) from enrollment_tokens n where n.successor_of = t.id and n.revoked_at is null)
+        (with recursive later as (
+           select id, name, revoked_at from enrollment_tokens where successor_of = t.id
+           union select n.id, n.name, n.revoked_at from later l join enrollment_tokens n on n.successor_of = l.id
+            where l.revoked_at is not null)
+         select min(name) from later where revoked_at is null)
        from enrollment_tokens t where t.expires_at is not null
      union all
      select what, name || ' ' || extract(epoch from expires_at)::bigint, name, ${MS("starts_at")}, ${MS("expires_at")}, false, null

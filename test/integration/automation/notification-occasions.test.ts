@@ -269,7 +269,14 @@ describe("other events", () => {
       expiresAt: inDays(1),
       at: new Date(api.clock.now.getTime() - DAY_MS),
     });
-    await rotateEnrollmentToken(pool, { id: replaced?.id ?? "", name: undefined, endsAt: null, createdBy: "ada", at });
+    const rotate = async (id = ""): Promise<string> => {
+      const next = await rotateEnrollmentToken(pool, { id, name: undefined, endsAt: null, createdBy: "ada", at });
+      return typeof next === "object" ? next.id : "";
+    };
+    await rotate(replaced?.id);
+    const skipped = await rotate((await make("twice", inDays(10)))?.id);
+    await rotate(skipped);
+    for (const id of [skipped, await rotate(soon?.id)]) await revokeToken(pool, "enrollment", id, at);
     presented.set("fleet.example.com", certificate(90, "cc"));
     expect(await watch().watchExpiry()).toMatchObject({ opened: 1 });
     expect(await watch().watchExpiry()).toMatchObject({ opened: 0 });
