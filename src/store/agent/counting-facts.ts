@@ -1,46 +1,64 @@
 /** Reads what decides whether collectors can count by service. */
 import { BRAND } from "../../domain/brand.ts";
 import { COUNTING_NEEDS, type CountingFacts } from "../../domain/data-flow/services/support.ts";
+import { readPredecessors } from "../auth/agent-tokens.ts";
+import { SAME_HOST_CREDENTIAL } from "../auth/host-credentials.ts";
 import type { Db } from "../database.ts";
 
-const LISTENS = `u.kind = 'updater' and u.credential = a.credential
+const LISTENS = `u.kind = 'updater'
   and '${BRAND.features.serviceCounts}' = any(string_to_array(u.attributes->>'${BRAND.attributes.features}', ','))`;
 
 /**
- * SQL, for the collector `a`. A new host's updater names its collector only some seconds after that has connected. Until
- * then the host name stands in, so that the first configuration already counts.
+ * SQL: the credential of the updater that listens for the collector `a`. A new host's updater names its collector only
+ * some seconds after that has connected. Until then the host name stands in, so that the first configuration already
+ * counts. The credentials differ while the two switch to a rotated token, one after the other.
  */
-export const HAS_LISTENER = `coalesce(
-  (select true from agents u where u.collector_uid = a.uid and u.link <> 'mismatch' and ${LISTENS} limit 1),
-  (select true from (select * from agents where lower(host_name) = lower(a.host_name) offset 0) u
-    where a.host_name <> '' and u.collector_uid is null and ${LISTENS} limit 1), false)`;
+export const LISTENER_CREDENTIAL = `coalesce(
+  (select u.credential from agents u
+    where u.collector_uid = a.uid and u.link <> 'mismatch' and u.credential = a.credential and ${LISTENS} limit 1),
+  (select u.credential from (select * from agents where lower(host_name) = lower(a.host_name) offset 0) u
+    where a.host_name <> '' and u.collector_uid is null and u.credential = a.credential and ${LISTENS} limit 1),
+  (select u.credential from agents u, (select a.uid, a.host_credential) c
+    where u.collector_uid = a.uid and u.credential <> a.credential and lower(u.host_name) = lower(a.host_name)
+      and ${SAME_HOST_CREDENTIAL} and ${LISTENS} order by u.first_seen_at limit 1))`;
 
 type BuildKey = { credential: string; componentsHash: string | null };
 export type CountingRow = BuildKey & {
-  hasListener: boolean;
+  listener: string | null;
   previousVersion: string | null;
   previousHash: string | null;
 };
 
 const keyOf = (it: BuildKey): string => `${it.componentsHash} ${it.credential}`;
-const previousOf = (it: CountingRow): BuildKey => ({ credential: it.credential, componentsHash: it.previousHash });
 
 export async function readCountingFacts(
   db: Db,
   hosts: readonly CountingRow[],
 ): Promise<(host: CountingRow) => CountingFacts> {
-  const keys = hosts.flatMap((it) => (it.hasListener ? [it, previousOf(it)] : []));
-  const asked = new Map(keys.filter((it) => it.componentsHash !== null).map((it) => [keyOf(it), it]));
+  const predecessorsOf = await readPredecessors(
+    db,
+    hosts.flatMap(({ credential, listener }) => (listener === null ? [] : [credential, listener])),
+  );
+  // A rotated token has no builds until a host reports them again, and no host reports its previous build.
+  const lineOf = (credential: string): string[] => [credential, ...predecessorsOf(credential)];
+  const keysOf = (host: CountingRow, componentsHash: string | null): BuildKey[] =>
+    componentsHash === null ? [] : lineOf(host.credential).map((credential) => ({ credential, componentsHash }));
+  const hasListener = ({ credential, listener }: CountingRow): boolean =>
+    listener !== null && (lineOf(credential).includes(listener) || lineOf(listener).includes(credential));
+  const keys = hosts
+    .filter(hasListener)
+    .flatMap((it) => [...keysOf(it, it.componentsHash), ...keysOf(it, it.previousHash)]);
+  const asked = new Map(keys.map((it) => [keyOf(it), it]));
   const builds = new Map(
     (asked.size === 0 ? [] : await readBuilds(db, [...asked.values()])).map((it) => [keyOf(it), it]),
   );
-  const buildOf = (it: BuildKey): CountingFacts["build"] =>
-    it.componentsHash === null ? "unreported" : (builds.get(keyOf(it)) ?? "pending");
+  const buildOf = (host: CountingRow, hash: string | null): CountingFacts["build"] =>
+    hash === null ? "unreported" : (keysOf(host, hash).flatMap((it) => builds.get(keyOf(it)) ?? [])[0] ?? "pending");
   return (host) => ({
-    hasListener: host.hasListener,
-    build: buildOf(host),
+    hasListener: hasListener(host),
+    build: buildOf(host, host.componentsHash),
     ...(host.previousVersion !== null && {
-      previous: { version: host.previousVersion, build: buildOf(previousOf(host)) },
+      previous: { version: host.previousVersion, build: buildOf(host, host.previousHash) },
     }),
   });
 }

@@ -13,7 +13,7 @@ import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { HAS_LISTENER, readCountingFacts, type CountingRow } from "../agent/counting-facts.ts";
+import { LISTENER_CREDENTIAL, readCountingFacts, type CountingRow } from "../agent/counting-facts.ts";
 
 export type PlanAgent = FleetAgent & {
   /** Hexadecimal hash of the Myriarch configuration that it reports as applied. */
@@ -64,7 +64,7 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
         ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
-        ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData", ${HAS_LISTENER} as "hasListener",
+        ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData", ${LISTENER_CREDENTIAL} as listener,
         a.previous_version as "previousVersion", encode(a.previous_components_hash, 'hex') as "previousHash",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
        from agents a left join configs c on c.hash = a.remote_config_hash
@@ -73,7 +73,7 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
   );
   const countingOf = await readCountingFacts(db, rows);
   return (await withTokens(db, rows)).map((row) => {
-    const { hasListener: _listens, previousVersion: _version, previousHash: _hash, ...agent } = row;
+    const { listener: _listener, previousVersion: _version, previousHash: _hash, ...agent } = row;
     return Object.assign(agent, { counting: countingOf(row) });
   });
 }
