@@ -127,6 +127,24 @@ describe.skipIf(cannotRun).concurrent("a full queue", () => {
     await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
   });
 
+  it("does not count its lines as kept if a new file is renamed behind the pin", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    await guard.seesSafeSave();
+    host.backend.isUp = false;
+    host.write(0, 9_000);
+    await host.refuses();
+    await host.is("pinned");
+    await test.expect.poll(guard.reportsKept, PATIENT).toBe(true);
+    const path = join(host.folder, "app.log.bak");
+    renameSync(join(host.folder, "app.log"), path);
+    await guard.check();
+    await test.expect
+      .poll(() => guard.reportsKept().then(() => guard.warnings), PATIENT)
+      .toContainEqual({ files: [path] });
+    test.expect(await guard.reportsKept()).toBe(false);
+  });
+
   it("is reported if a file is deleted during a pinned restart", async (test) => {
     const host = await startHost(test);
     const guard = host.startGuard();
@@ -515,6 +533,27 @@ describe.skipIf(cannotRun).concurrent("a restart before the pin", () => {
     await next.restartsCollector();
     host.backend.isUp = true;
     await host.delivers(9_000);
+  });
+
+  it("is repaired by a frozen updater although a harmless restart has followed", async (test) => {
+    const host = await startHost(test);
+    const guard = host.startGuard();
+    host.write(0, 100);
+    await host.delivers(100);
+    await guard.seesSafeSave();
+    const thaw = await guard.freeze();
+    host.backend.isUp = false;
+    host.write(100, 2_000);
+    await host.refuses();
+    await host.restart();
+    host.backend.isUp = true;
+    await test.expect.poll(() => host.backend.lines, PATIENT).toContain("<1999>");
+    await host.drains();
+    await host.runsAlone();
+    await host.restart();
+    thaw();
+    await guard.restartsCollector();
+    await host.delivers(2_000);
   });
 
   it("is not assumed if a pinned collector and its updater return together", async (test) => {

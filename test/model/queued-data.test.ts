@@ -112,6 +112,19 @@ test.each([
   expect(await loss()).toMatchObject({ hosts: 1, isCertain: false });
 });
 
+test("skipped lines count for each rollout that restarted the host between two reports", async () => {
+  const [host, lastReport] = [must(world.hosts[0]), new Date(world.clock.ms())];
+  for (const it of world.hosts) it.isQueueing = false;
+  for (let at = 0; at < 4; at += 1) await world.wait(3);
+  const first = must(world.newest).n;
+  await world.commit({ batch: 103, policy: { waves: [REST], dataFlow: { onNoEvidence: "continue" } } });
+  for (let at = 0; at < 4; at += 1) await world.wait(3);
+  await database.pool.query("delete from flow_samples where at > $1", [lastReport]);
+  await report(host, SKIPPED);
+  const rollouts = (await readHostLosses(database.pool, host.uid)).map(({ n }) => n);
+  expect(rollouts).toEqual([first, first + 1]);
+});
+
 test("skipped lines are added once to a lost queue, which stays when they are repeated", async () => {
   for (let at = 0; at < 3; at += 1) await world.wait(11);
   await world.wait(1);

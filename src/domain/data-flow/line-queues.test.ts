@@ -163,4 +163,7 @@ test.each([
   const reading = { receivers: [...receivers], exporters: [{ ...queue, sent: 9_000 + inherited }] };
   const { lineFeeds } = queueSettingsOf(configOf());
   expect(readersOfDrainedQueues(reading, lineFeeds, () => fileBytes)).toEqual(expected);
+  expect(readersOfDrainedQueues(reading, lineFeeds, () => fileBytes, true)).toHaveLength(
+    Number(fileBytes === CAPACITY),
+  );
 });

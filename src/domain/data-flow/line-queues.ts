@@ -54,16 +54,22 @@ export function progressOfReader(
   return { taken, queue: lineQueues.some((it) => it.readers.includes(id) && it.isFull) ? "full" : "open" };
 }
 
-/** The receivers whose queue may have been full at the collector's start, although it has drained without a refusal. */
+/**
+ * The receivers whose queue may have been full at the collector's start, although it has drained without a refusal.
+ * With `earlier`, the starts of earlier collectors count too.
+ */
 export function readersOfDrainedQueues(
   { receivers, exporters }: Pick<FlowSummary, "receivers" | "exporters">,
   queues: readonly LineFeed[],
   fileBytesOf: (queue: ExporterFlow) => number,
+  earlier = false,
 ): string[] {
   return queues.flatMap(({ id, inputs, readers }) => {
     const accepted = sumOf(receivers, (it) => (it.signal === "logs" && inputs.includes(it.id) ? it.accepted : 0));
     const it = exporters.find((exporter) => exporter.id === id && exporter.signal === "logs");
-    return it !== undefined && mayHaveBeenFull(it, it.sent + it.failed - accepted, fileBytesOf(it)) ? readers : [];
+    return it !== undefined && mayHaveBeenFull(it, it.sent + it.failed - accepted, fileBytesOf(it), earlier)
+      ? readers
+      : [];
   });
 }
 

@@ -29,11 +29,11 @@ export const isFull = (it: Size): boolean => (fillOf(it) ?? 0) >= 0.9;
 /** Fewer items are what a stop leaves in flight, unless the queue is small. */
 const BACKLOG_ITEMS = 1_000;
 /**
- * Whether a queue on disk may have been full when its collector started. `inherited`: the items that it has sent beyond
- * its input. Its file does not shrink, and has at least a byte for each unit.
+ * Whether a queue on disk may have been full when its collector started, or at any `earlier` time. `inherited`: the items
+ * that it has sent beyond its input. Its file does not shrink, and has at least a byte for each unit.
  */
-export const mayHaveBeenFull = (it: Size, inherited: number, fileBytes: number): boolean =>
-  inherited >= Math.min(BACKLOG_ITEMS, it.queueCapacity / 2) && isFull({ ...it, queueSize: fileBytes });
+export const mayHaveBeenFull = (it: Size, inherited: number, fileBytes: number, earlier: boolean): boolean =>
+  (earlier || inherited >= Math.min(BACKLOG_ITEMS, it.queueCapacity / 2)) && isFull({ ...it, queueSize: fileBytes });
 export const exceedsInFlight = (it: Size): boolean => it.queueSize > IN_FLIGHT && it.isBatching !== true;
 export const isLong = (it: Size): boolean => exceedsInFlight(it) && it.queueSize > NOTABLE_FILL * it.queueCapacity;
 export const isStalled = (it: Queue): boolean => it.sent === 0 && !isEmpty(it);

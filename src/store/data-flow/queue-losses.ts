@@ -93,10 +93,10 @@ export async function recordSkippedLines(db: Db, host: string, samples: readonly
   const latest = samples.at(-1);
   const lines = latest === undefined ? [] : skippedLinesIn(latest);
   if (lines.length === 0) return;
-  for (const times of skippingRestarts(samples)) {
-    const offer = (await findOffers(db, host, times)).at(-1);
-    if (offer !== undefined) await insertLoss(db, host, offer, lines, offer.stopMs ?? times.startMs);
-  }
+  // The updater has not seen the collectors between several offers, so each of their restarts may have skipped lines.
+  for (const times of skippingRestarts(samples))
+    for (const offer of await findOffers(db, host, times))
+      await insertLoss(db, host, offer, lines, offer.stopMs ?? times.startMs);
 }
 
 /** A queue is no longer lost when a collector opens it again, or when the updater has sent it. */

@@ -70,3 +70,12 @@ test.each([
   const times = { nowMs: left.readMs + HOUR + 99_000, bootMs: left.readMs + HOUR, uptimeMs: 90_000, watchedMs };
   expect(resumeFrom({ ...left, isShutdown }, times).earlier?.map((it) => it.unwatchedMs)).toEqual([expected]);
 });
+
+test.each([
+  ["a service that was away for minutes", true, 300_000, left.readMs],
+  ["a service that was restarted", true, 40_000, undefined],
+  ["a container", false, 300_000, undefined],
+])("since when collectors were unwatched, if the updater returns with one as %s", (_, isService, awayMs, expected) => {
+  const times = { nowMs: left.readMs + awayMs, bootMs: left.readMs - HOUR, uptimeMs: 1_000, watchedMs: 1_000 };
+  expect(resumeFrom(left, times, isService).earlier?.map((it) => it.unwatchedMs)).toEqual([expected]);
+});

@@ -86,11 +86,12 @@ export async function readPositions(folder: StateFolder): Promise<LastPositions 
 
 /**
  * `earlier`: the receivers of a collector that has ended since. `skips`: those that the same collector must repeat.
- * `uptimeMs` is the collector's, and `watchedMs` the updater's.
+ * `uptimeMs` is the collector's, and `watchedMs` the updater's. `isService`: the supervisor also runs without the updater.
  */
 export function resumeFrom(
   left: LastPositions | undefined,
   { nowMs, bootMs, uptimeMs, watchedMs }: Record<"nowMs" | "bootMs" | "uptimeMs" | "watchedMs", number>,
+  isService = false,
 ): { earlier?: Receiver[]; skips?: Skip[] } {
   if (left === undefined) return {};
   if (nowMs - uptimeMs < left.readMs) {
@@ -101,7 +102,9 @@ export function resumeFrom(
   const wasOff = bootMs > left.readMs && left.isShutdown;
   const unwatchedMs = wasOff ? bootMs + JUST_STARTED_MS : left.readMs;
   // In a pod, and usually after a boot, the two start together, and no collector has run alone.
-  const earlier = uptimeMs > watchedMs + GAP_MS ? left.receivers.map((it) => ({ ...it, unwatchedMs })) : left.receivers;
+  const wasAway = isService && bootMs < left.readMs && nowMs - watchedMs - left.readMs > JUST_STARTED_MS;
+  const earlier =
+    wasAway || uptimeMs > watchedMs + GAP_MS ? left.receivers.map((it) => ({ ...it, unwatchedMs })) : left.receivers;
   return { earlier: nowMs - (wasOff ? bootMs : left.readMs) <= USABLE_MS ? earlier : earlier.map(outdated) };
 }
 

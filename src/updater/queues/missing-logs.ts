@@ -89,7 +89,7 @@ function hasLinesOf(
   );
 }
 
-/** The files that are not whole under a name that the receiver reads. `save` tells its files from the collector's others. */
+/** The files that are not whole under a name that the receiver reads. `save` tells its unidentified files from the collector's others. */
 export async function findMissing(
   logs: OpenLogs,
   patterns: FileReceiver,
@@ -99,7 +99,7 @@ export async function findMissing(
   for (const log of logs.values())
     if (log.isFinished) continue;
     else if (!(await isInPlace(log))) missing.unshift(log);
-    else if (!selects(patterns, log.path) && (await isKnown(log, save))) missing.push(log);
+    else if (!selects(patterns, log.path) && (log.start !== undefined || (await isKnown(log, save)))) missing.push(log);
   if (missing.length === 0) return [];
   for await (const file of findFiles(patterns)) {
     const found = missing.some((it) => it.start !== undefined) ? await readHead(file.path) : undefined;

@@ -3,6 +3,7 @@ import { isAsGood, type FileReader, type Save } from "../../domain/updater/log-p
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import { createSearch, type Search } from "./briefly.ts";
+import type { LogLists } from "./log-lists.ts";
 import { findMissing, GONE, identify } from "./missing-logs.ts";
 import { joinLogs, somePaths, type OpenLog, type OpenLogs } from "./open-logs.ts";
 import { pin, pinStateOf, reserve, reservedBytes, unpin } from "./position-file.ts";
@@ -19,6 +20,7 @@ const RESERVE_RETRY_MS = 600_000;
 
 export class Pins {
   private readonly deps: PinDeps;
+  private readonly lists: LogLists;
   private readonly warn: (cause: unknown) => undefined;
   private readonly onPinned: () => void;
   /** A check and a report can search at the same time. */
@@ -27,8 +29,9 @@ export class Pins {
   private reserveDueMs = 0;
   private missingFiles = "";
 
-  constructor(deps: PinDeps, warn: (cause: unknown) => undefined, onPinned: () => void) {
+  constructor(deps: PinDeps, lists: LogLists, warn: (cause: unknown) => undefined, onPinned: () => void) {
     this.deps = deps;
+    this.lists = lists;
     this.warn = warn;
     this.onPinned = onPinned;
     this.checkSearch = createSearch(deps.clock);
@@ -68,9 +71,11 @@ export class Pins {
     return files.length === 0;
   }
 
-  private async noteLogs({ pin, reader }: Pinned, open: OpenLogs): Promise<void> {
+  private async noteLogs(it: Pinned, open: OpenLogs): Promise<void> {
+    const { pin, reader } = it;
     if (pin === undefined) return;
-    const seen = await this.checkSearch(() => identify(open, pin.logs, reader.files, pin.save));
+    const known = new Map([...(this.lists.of(it) ?? []), ...pin.logs]);
+    const seen = await this.checkSearch(() => identify(open, known, reader.files, pin.save));
     pin.logs = joinLogs([...pin.logs, ...(seen ?? open)]);
   }
 

@@ -30,6 +30,7 @@ import { createRenewal, leavePositions, readPositions, resumeFrom, type LastPosi
 import { isArchive } from "./log-head.ts";
 import { LogLists } from "./log-lists.ts";
 import { openLogsOf } from "./open-logs.ts";
+import { PauseWatch } from "./pause-watch.ts";
 import { Pins, type Pin, type Pinned } from "./pins.ts";
 import {
   closedMsOf,
@@ -76,6 +77,7 @@ export class PositionGuard {
   private readonly skipped: SkippedLines;
   private readonly repairs: Repairs;
   private readonly rewinds: Rewinds;
+  private readonly pauses = new PauseWatch();
   private readonly isRenewalDue = createRenewal();
   private readonly startedMs: number;
   private readMs: number;
@@ -92,7 +94,7 @@ export class PositionGuard {
     this.deps = deps;
     this.startedMs = this.readMs = deps.clock.monotonicMs();
     this.lists = new LogLists(deps.clock);
-    this.pins = new Pins(deps, this.warn, () => (this.warning = ""));
+    this.pins = new Pins(deps, this.lists, this.warn, () => (this.warning = ""));
     this.skipped = new SkippedLines(createSearch(deps.clock));
     const search = createSearch(deps.clock);
     this.repairs = new Repairs(deps.folder, search);
@@ -115,6 +117,7 @@ export class PositionGuard {
   async run(signal: AbortSignal, restart: Restart): Promise<void> {
     this.rewinds.start(restart);
     const end = everySecond(() => {
+      if (this.pauses.tick(this.nowMs())) this.dueMs = 0;
       if (this.readers.length > 0 && this.isDue()) void this.check();
     });
     if (!signal.aborted) await once(signal, "abort");
@@ -228,7 +231,15 @@ export class PositionGuard {
     const isNewRun = last?.run !== run || !isSameRun(last.reading, reading);
     const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
     const times = { nowMs: this.nowMs(), bootMs: this.nowMs() - uptime() * 1_000, uptimeMs: reading.uptimeMs };
-    const { earlier, skips = [] } = resumeFrom(this.left, { ...times, watchedMs: reading.toMs - this.startedMs });
+    // After a pause, the updater knows no more than a new one would.
+    const isResumed = this.pauses.take(times.nowMs) && isNewRun && this.followed.length > 0;
+    const { earlier, skips = [] } = isResumed
+      ? resumeFrom(this.lastPositions(), { ...times, watchedMs: -Infinity })
+      : resumeFrom(
+          this.left,
+          { ...times, watchedMs: reading.toMs - this.startedMs },
+          this.deps.isShuttingDown !== undefined,
+        );
     const known: readonly Known[] = earlier ?? (isStale ? [] : this.withLists());
     this.left = undefined;
     // A queue that is nearly full has still taken every line.
@@ -245,7 +256,8 @@ export class PositionGuard {
       return { reader, file, isStalled, isBehind, savesMs, positions, pin: before?.pin };
     });
     if (isNewRun) {
-      const drained = readersOfDrainedQueues(reading, counted, (it) => sizeOf(files, queueFileName(it)));
+      const drained = (isEarlier: boolean): string[] =>
+        readersOfDrainedQueues(reading, counted, (it) => sizeOf(files, queueFileName(it)), isEarlier);
       this.skipped.noteStart(this.followed, known, { ...times, drained });
       this.rewinds.noteStart(this.followed);
     }

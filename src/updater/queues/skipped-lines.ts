@@ -40,8 +40,13 @@ export type Skip = {
   earlier?: OpenLogs | undefined;
 };
 type Suspect = Pick<Skip, "id" | "earlier"> & { before: Positions | undefined; hasDrained: boolean };
-/** `nowMs`: a wall-clock time after the uptime was read. `drained`: the receivers whose queue may have been full. */
-type Start = { nowMs: number; uptimeMs: number; drained?: readonly string[] };
+type Start = {
+  /** A wall-clock time after the uptime was read. */
+  nowMs: number;
+  uptimeMs: number;
+  /** The receivers whose queue may have been full at this start, or with `earlier` at any other. */
+  drained?: (earlier: boolean) => readonly string[];
+};
 
 /** After a reboot, the updater starts about when the collector does. */
 export const JUST_STARTED_MS = 60_000;
@@ -51,12 +56,15 @@ const EVIDENCE_MS = 5_000;
 /** A restart is faster. In a longer gap, another collector may have used up the pin. */
 export const GAP_MS = 5_000;
 
+/** Whether other collectors may have run between `before` and this one. */
+const hasGap = (file: OpenFile, { unwatchedMs = Infinity }: Receiver, { nowMs, uptimeMs }: Start): boolean =>
+  nowMs - uptimeMs - Math.max(unwatchedMs, releasedMsOf(file)) > GAP_MS;
+
 /** After a start from pinned positions, the second name is left over. Reserved room shows an earlier collector. */
-function isUnpinnedRestart(file: OpenFile, before: Receiver | undefined, { nowMs, uptimeMs }: Start): boolean {
+function isUnpinnedRestart(file: OpenFile, before: Receiver | undefined, start: Start): boolean {
   if (before === undefined)
-    return uptimeMs < JUST_STARTED_MS && reservedBytes(file) > 0 && pinStateOf(file) === "plain";
-  const hasGap = nowMs - uptimeMs - Math.max(before.unwatchedMs ?? Infinity, releasedMsOf(file)) > GAP_MS;
-  return before.file.inode === file.inode || pinStateOf(file) === "plain" || hasGap;
+    return start.uptimeMs < JUST_STARTED_MS && reservedBytes(file) > 0 && pinStateOf(file) === "plain";
+  return before.file.inode === file.inode || pinStateOf(file) === "plain" || hasGap(file, before, start);
 }
 
 const selectionOf = (all: readonly Receiver[]): string => all.map(({ reader }) => reader.selection).join();
@@ -74,14 +82,14 @@ export class SkippedLines {
 
   /** Call before the new collector's positions are pinned. */
   noteStart(now: readonly (Receiver & { reader: FileReader })[], earlier: readonly Receiver[], start: Start): void {
-    const { nowMs, uptimeMs, drained = [] } = start;
+    const { nowMs, uptimeMs, drained = () => [] } = start;
     // A collector that ran too briefly to clear a restart has already saved what that skipped.
     const undecided = this.suspects;
     this.suspects = now.flatMap(({ reader: { id }, file }) => {
       const before = earlier.find((it) => it.file.path === file.path);
       const older = before && undecided.find((it) => it.id === id);
       // An updater that was running has seen the queue itself.
-      const hasDrained = before?.unwatchedMs !== undefined && drained.includes(id);
+      const hasDrained = before?.unwatchedMs !== undefined && drained(hasGap(file, before, start)).includes(id);
       const suspect = { id, before: before?.positions, hasDrained, earlier: before?.logs };
       return older ?? (isUnpinnedRestart(file, before, start) ? suspect : []);
     });

@@ -164,8 +164,13 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
   const warnings: object[] = [];
   const log = { info: () => undefined, warn: (fields: object) => void warnings.push(fields), error: console.error };
   let [restarts, isSuspended] = [0, false];
+  let frozenAt: bigint | undefined;
   const guard = new PositionGuard({
-    clock: { ...clock, monotonicMs: () => clock.monotonicMs() + faults.aheadMs },
+    clock: {
+      ...clock,
+      nowNanos: () => frozenAt ?? clock.nowNanos(),
+      monotonicMs: () => clock.monotonicMs() + faults.aheadMs,
+    },
     log,
     folder: { folder: host.folder, files: systemFiles, log },
     watch: async () => (isSuspended ? { runs: NO_RUNS, present: false } : await host.watch()),
@@ -229,6 +234,13 @@ function startGuard(test: TestContext, host: Guarded, initial: Partial<Faults>) 
       isSuspended = true;
       await check();
       return () => void (isSuspended = false);
+    },
+    /** Like `suspend`, but the guard's wall clock stands still too, as in a frozen process. */
+    async freeze() {
+      isSuspended = true;
+      await check();
+      frozenAt = clock.nowNanos();
+      return () => void ([isSuspended, frozenAt] = [false, undefined]);
     },
     /** Whether the collector's next report says that the one before it may have skipped lines. */
     reportsSkipped: async () => (await report()).exporters.some((it) => it.skippedLines),
