@@ -7,7 +7,7 @@ import { artifactRoutes } from "../../../src/api/routes/artifact/artifacts.ts";
 import { gitopsRoutes } from "../../../src/api/routes/gitops/gitops.ts";
 import { runMyrctl } from "../../../src/cli/program.ts";
 import { failure } from "../../../src/domain/errors.ts";
-import { audit } from "../../../src/store/auth/audit.ts";
+import { audit, PRUNED } from "../../../src/store/auth/audit.ts";
 import { insertSession } from "../../../src/store/auth/sessions.ts";
 import { insertHosts, insertRollout, insertSnapshot } from "../../support/rows/api-rows.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -236,6 +236,15 @@ describe("myrctl", () => {
         "Audit log verification FAILED at entry N, after N entries: the entry was changed after it was written",
       ]
     `);
+  });
+  it("names the setting that must explain a pruned audit log", async () => {
+    const { pool } = api.database;
+    await audit(pool, { principal: "p", action: "x", object: "d", outcome: "accepted" }, new Date(0));
+    const { rows } = await pool.query("select seq, encode(hash, 'hex') as hash from audit order by seq desc limit 1");
+    const detail = { lastHash: rows[0].hash };
+    await audit(pool, { ...PRUNED, principal: "system", outcome: "accepted", detail }, new Date(0));
+    await pool.query("delete from audit where seq <= $1", [rows[0].seq]);
+    expect(await run("audit verify")).toMatchObject({ code: 0, out: mentioning("database.keepAuditFor") });
   });
 
   it.each([
