@@ -276,7 +276,7 @@ function describeLosses(all: readonly HostLoss[], kind: Kind, of: string): strin
   });
   const when = `${losses.length > 1 ? "first " : ""}at ${instantText(first.atMs)}`;
   if (kind === "full")
-    return `${restart} may have lost log records, ${when}: a stopping receiver skips the rest of a compressed or rotated file, and up to a few hundred lines that wait for room in ${listText(places)}`;
+    return `${restart} may have lost log records, ${when}: a stopping receiver skips the rest of a compressed, moved or deleted file, and up to a few hundred lines that wait for room in ${listText(places)}`;
   if (kind === "pending")
     return `${restart} left ${amountText(queues)} in ${listText(places)}, ${when}: the updater has not reported this data as sent`;
   if (kind === "unmeasured")
