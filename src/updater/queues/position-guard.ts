@@ -231,17 +231,8 @@ export class PositionGuard {
     const isNewRun = last?.run !== run || !isSameRun(last.reading, reading);
     const isStale = reading.toMs - (last?.reading.toMs ?? 0) > FLOW_TIMING.staleAfterMs;
     const times = { nowMs: this.nowMs(), bootMs: this.nowMs() - uptime() * 1_000, uptimeMs: reading.uptimeMs };
-    // After a pause, the updater knows no more than a new one would.
-    const isResumed = this.pauses.take(times.nowMs) && isNewRun && this.followed.length > 0;
-    const { earlier, skips = [] } = isResumed
-      ? resumeFrom(this.lastPositions(), { ...times, watchedMs: -Infinity })
-      : resumeFrom(
-          this.left,
-          { ...times, watchedMs: reading.toMs - this.startedMs },
-          this.deps.isShuttingDown !== undefined,
-        );
+    const { earlier, skips = [] } = this.resume(times, reading.toMs - this.startedMs, isNewRun);
     const known: readonly Known[] = earlier ?? (isStale ? [] : this.withLists());
-    this.left = undefined;
     // A queue that is nearly full has still taken every line.
     const counted = (reading.lineQueues ?? []).map((it) => ({ ...it, isFull: false }));
     const refusals = followLineQueues(counted, isNewRun ? [] : last.refusals, reading.uptimeMs);
@@ -272,6 +263,20 @@ export class PositionGuard {
         isStalled || positions.needsPin || !positions.kept.isSafe || hasUnfinishedArchive(positions),
     );
     return isNewRun || isFilling || isBusy || this.skipped.isUndecided() ? BUSY_MS : REST_MS;
+  }
+
+  /** What may have happened while no updater ran. After a pause, this one knows no more than a new one would. */
+  private resume(
+    times: Record<"nowMs" | "bootMs" | "uptimeMs", number>,
+    watchedMs: number,
+    isNewRun: boolean,
+  ): ReturnType<typeof resumeFrom> {
+    const { left } = this;
+    this.left = undefined;
+    if (this.pauses.take(times.nowMs) && isNewRun && this.followed.length > 0)
+      return resumeFrom(this.lastPositions(), { ...times, watchedMs: -Infinity });
+    // Only a host with systemd has that probe.
+    return resumeFrom(left, { ...times, watchedMs }, this.deps.isShuttingDown !== undefined);
   }
 
   private async protect(run: string, startMs: number, isNewRun: boolean): Promise<void> {
