@@ -47,6 +47,8 @@ export async function starterHost(owner: HostOwner, name: string, options?: Enro
     fleet: { countServices: {}, parameters: { logFiles: [NUMBERED_LOG], interval: `${seconds++}s` } },
   });
   const { host, fleet } = await enrolledHost(owner, name, {
+    // As enrolled. The time includes the old collector's stop, which a silent backend extends to about 3 s.
+    supervisorSettings: { "agent.config_apply_timeout": "5s" },
     ...options,
     ...nextConfig(),
     blueprint: specOf(starter),
