@@ -214,6 +214,7 @@ test("the runbooks for stolen API and enrollment tokens revoke their access", as
   expect((await myrctl(["fleets", "list"], thief)).err).toContain("unauthenticated");
 
   const [ID = "", NAME = ""] = (await column("select id, name from enrollment_tokens")).map(String);
-  await follow(await runbook("security", "Enrollment tokens"), { ID, NAME });
+  expect((await myrctl(["tokens", "close", NAME], it.env)).code).toBe(0);
+  await follow(await runbook("security", "Enrollment tokens"), { ID, NAME, NEW_NAME: "replacement" });
   await poll(() => column("select uid from agents where connected")).toEqual([]);
 });
