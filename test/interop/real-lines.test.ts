@@ -7,6 +7,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../src/embedded/ports.ts";
 import { systemClock } from "../../src/updater/clock.ts";
 import { createMetricsSource } from "../../src/updater/data-flow/metrics-source.ts";
+import { descriptorsOf } from "../../src/updater/host/ports.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildPipelineCollector } from "../support/processes/go-peers.ts";
 import { metricsArgs, skipPeers } from "../support/processes/peers.ts";
@@ -32,10 +33,7 @@ async function start(settings: object, files: Record<string, string>) {
     env,
     stdio: "ignore",
   });
-  onTestFinished(() => {
-    child.kill("SIGKILL");
-    rmSync(folder, { recursive: true });
-  });
+  const closed = new Promise((resolve) => child.once("close", resolve));
   const source = createMetricsSource({
     effectiveConfig,
     isCollector: ({ pid }) => pid === child.pid,
@@ -43,6 +41,14 @@ async function start(settings: object, files: Record<string, string>) {
     environment: async () => env,
     // The files stay new, so they are counted from their start.
     clock: { ...systemClock, nowNanos: () => 0n },
+  });
+  onTestFinished(async () => {
+    child.kill("SIGKILL");
+    await closed;
+    rmSync(folder, { recursive: true });
+    // The source keeps a file open until it finds it deleted.
+    await source.followFiles();
+    expect(descriptorsOf(process.pid).filter(({ path }) => path.startsWith(folder))).toEqual([]);
   });
   return async () => {
     const reading = await source.read();
