@@ -108,7 +108,8 @@ async function run(tier: Named): Promise<void> {
   const since = performance.now();
   progress.set(tier.name, undefined);
   const limit = new AbortController();
-  const timer = setTimeout(() => limit.abort(`not done after ${TIER_LIMIT_MINUTES} min`), TIER_LIMIT_MINUTES * 60_000);
+  const minutes = tier.limitMinutes ?? TIER_LIMIT_MINUTES;
+  const timer = setTimeout(() => limit.abort(`not done after ${minutes} min`), minutes * 60_000);
   const result = await runTier(tier, {
     // A filter may match nothing in one of several tiers, and `-t` skips tests on purpose.
     vitestArgs: isFiltered && tiers.length > 1 ? ["--passWithNoTests", ...vitestArgs] : vitestArgs,

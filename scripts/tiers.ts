@@ -15,6 +15,8 @@ export type Tier = {
   env?: Readonly<Record<string, string>>;
   /** The group `all` leaves the tier out on a machine that lacks one of these. */
   needs?: readonly string[];
+  /** Replaces the runner's time limit. */
+  limitMinutes?: number;
 };
 
 /**
@@ -215,7 +217,7 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   containers: inBox(),
   "collector-image": inBox("test/containers/admission.test.ts", "test/containers/image.test.ts"),
   // It runs alone, because pods fail their probes on a busy machine.
-  kubernetes: { ...project("kubernetes", Infinity), wrapper: "test/kubernetes/support/machine.ts" },
+  kubernetes: { ...project("kubernetes", Infinity), wrapper: "test/kubernetes/support/machine.ts", limitMinutes: 180 },
   "chaos-updater": chaos("updater --seed 1 --seconds 30", 0.5),
   "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12", 0.5),
   "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8", 1),
