@@ -84,7 +84,7 @@ function decideAll(goals: readonly HostGoal[], nowMs: number): FirstInstallChang
     const { uid: updater } = host;
     const { fleet, reason: fleetReason } = match;
     const { status, failure, open, close } = decideStep(host, goal, (busy.get(fleet) ?? 0) < MAX_INSTALLING, nowMs);
-    if (close !== undefined) changes.closed.push({ updater, reason: close });
+    if (close !== undefined) changes.closed.push({ updater, reason: close, tokenMs: host.offer?.tokenMs ?? null });
     if (open === true && fleet !== null && archive?.offerable) {
       changes.opened.push({ updater, fleet, version: archive.ref.version, ...archive.offerable });
       occupy(fleet);

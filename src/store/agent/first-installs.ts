@@ -23,7 +23,8 @@ export type FirstInstallRow = Status & {
 export type NewHost = UpdaterAgent &
   Omit<HostFacts, "offer"> & {
     acceptsPackages: boolean;
-    offer: (NonNullable<HostFacts["offer"]> & { fleet: string; distribution: string }) | null;
+    /** `tokenMs`: when the offer was last sent. */
+    offer: (NonNullable<HostFacts["offer"]> & { fleet: string; distribution: string; tokenMs: number | null }) | null;
     row: FirstInstallRow | null;
   };
 
@@ -68,7 +69,7 @@ export async function readNewHosts(db: Db): Promise<NewHost[]> {
          case when o.id is not null then jsonb_build_object('fleet', o.fleet, 'version', o.version,
            'distribution', (select distribution from artifacts where id = o.artifact),
            'packagesHash', encode(o.packages_hash, 'hex'), 'openedMs', ${msOf("o.opened_at")},
-           'sentMs', ${msOf("o.sent_at")}) end as offer,
+           'sentMs', ${msOf("o.sent_at")}, 'tokenMs', ${msOf("o.token_at")}) end as offer,
          case when f.updater is not null then
            to_jsonb(f) - 'since' - 'fleet_reason' || jsonb_build_object('fleetReason', f.fleet_reason) end as row
        from due join agents u using (uid) left join agents c on c.uid = u.collector_uid
@@ -119,13 +120,31 @@ export type FirstInstallChanges = {
   /** Updaters whose collector has connected. */
   ended: string[];
   opened: FirstOffer[];
-  closed: { updater: string; reason: string }[];
+  closed: { updater: string; reason: string; tokenMs: number | null }[];
 };
+
+/**
+ * Returns the updaters whose offer stays open, because it was sent after the pass had read it. Closing it would refuse
+ * a download that has just begun. The next pass decides again.
+ */
+async function closeUnlessSent(tx: Db, closed: FirstInstallChanges["closed"], now: Date): Promise<Set<string>> {
+  const { rows } = await tx.query<{ host: string }>(
+    `update offers o set closed_at = $2, close_reason = c.reason
+       from jsonb_to_recordset($1) as c(updater uuid, reason text, "tokenMs" float8)
+      where o.host = c.updater and o.n is null and o.closed_at is null
+        and ${msOf("o.token_at")} is not distinct from c."tokenMs" returning o.host`,
+    [jsonb(closed), now],
+  );
+  return new Set(closed.map(({ updater }) => updater)).difference(new Set(rows.map(({ host }) => host)));
+}
 
 /** Writes what was decided and wakes the updaters that have a new offer. */
 export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, now: Date): Promise<void> {
-  const { rows, ended, opened, closed } = changes;
-  if (rows.length + ended.length + opened.length + closed.length === 0) return;
+  const { opened, closed } = changes;
+  if (changes.rows.length + changes.ended.length + opened.length + closed.length === 0) return;
+  const sent = await closeUnlessSent(tx, closed, now);
+  const rows = changes.rows.filter(({ updater }) => !sent.has(updater));
+  const ended = changes.ended.filter((updater) => !sent.has(updater));
   await tx.query(
     `insert into first_installs (updater, fleet, fleet_reason, distribution, version, state, message, failure, since)
      select r.updater, r.fleet, r."fleetReason", r.distribution, r.version, r.state, r.message, r.failure, $2
@@ -138,11 +157,6 @@ export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, n
     [jsonb(rows), now],
   );
   await tx.query("delete from first_installs where updater = any($1::uuid[])", [ended]);
-  await tx.query(
-    `update offers o set closed_at = $2, close_reason = c.reason from jsonb_to_recordset($1) as c(updater uuid, reason text)
-      where o.host = c.updater and o.n is null and o.closed_at is null`,
-    [jsonb(closed), now],
-  );
   await openFirstInstalls(tx, opened, now);
   await notify(tx, CHANNELS.agents);
 }

@@ -9,9 +9,10 @@ import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import type { Schemas } from "../../../src/client/client.ts";
 import { BRAND, UPDATER_CAPABILITIES } from "../../../src/domain/brand.ts";
 import { AGENT_CAPABILITY, PACKAGE_STATUS, type PackagesAvailable } from "../../../src/protocol/messages.ts";
+import { tryLockFirstInstalls } from "../../../src/store/agent/first-installs.ts";
 import { readDownloadables } from "../../../src/store/artifact/downloads.ts";
 import { transaction } from "../../../src/store/database.ts";
-import { lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
+import { lockOpenOffer, markAllSent } from "../../../src/store/offer/offers-delivery.ts";
 import { usersOf } from "../../../src/store/artifact/release-users.ts";
 import { WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -292,4 +293,33 @@ test("a thousand new hosts get a bounded number of offers, and waiting writes no
   await advanceAt(0);
   expect(await written()).toEqual(before);
   expect(await count("offers where fleet = $1 and closed_at is null")).toBe(MAX_INSTALLING);
+});
+
+test("an offer that is sent while a pass withdraws it stays open", async () => {
+  await world.commit("0.161.0");
+  // No server has this updater's connection, so its offer stays unsent.
+  const uid = newUid();
+  await world.pool.query(
+    `insert into agents (uid, kind, kind_reason, credential, credential_labels, host_name, os, arch, attributes,
+       capabilities, connected) values ($1, 'updater', 'test', 'token:t', $2, 'new-1', 'linux', 'amd64', $3, $4, true)`,
+    [uid, { test: world.fleet }, NEW, UPDATER_CAPABILITIES],
+  );
+  const { id } = await eventually("an offer", () => lockOpenOffer(world.pool, uid));
+  const passes: Promise<void>[] = [];
+  await transaction(world.pool, async (delivery) => {
+    await markAllSent(delivery, [{ offer: id, withToken: true }], new Date());
+    const { rows } = await delivery.query<{ pid: number }>("select pg_backend_pid() as pid");
+    await eventually("a pass that withdraws the offer", async () => {
+      // Any commit has this effect until the planner has seen it.
+      await world.pool.query("update fleets set seen_commit = null where name = $1", [world.fleet]);
+      passes.push(advanceAt(0));
+      const waiting = "select from pg_stat_activity where $1 = any(pg_blocking_pids(pid))";
+      return (await world.pool.query(waiting, [rows[0]?.pid])).rowCount === 1;
+    });
+  });
+  // The pass may be the worker's, whose lock ends with its transaction.
+  await eventually("the end of the pass", () => transaction(world.pool, tryLockFirstInstalls));
+  await Promise.all(passes);
+  expect(await lockOpenOffer(world.pool, uid)).toMatchObject({ id });
+  expect(await count("first_installs where fleet = $1 and state = 'installing'")).toBe(1);
 });
