@@ -102,7 +102,7 @@ const LATE_PARTS: Readonly<Record<string, Part>> = {
     "integration",
     "automation/notifications releases/version-choice rollouts/catch-up rollouts/rollback-archives rollouts/rollout-histories rollouts/rollout-principals rollouts/rollout-story",
   ),
-  "late-hosts": part("host", "first-config restarts services version-with-config"),
+  "late-hosts": part("host", "first-config full-disk restarts services version-with-config"),
   "late-enrollment": part("host", "enrollment first-install preflight"),
   "late-faults": part(
     "interop",

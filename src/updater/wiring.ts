@@ -32,7 +32,7 @@ import { findHolders } from "./host/ports.ts";
 import { createRunCopies } from "./container/run-copies.ts";
 import { followOutput, type FollowOutput } from "./container/supervisor-output.ts";
 import { createProcessManager, MAX_LOG_BYTES, type ProcessManagerOptions } from "./host/process.ts";
-import { isManagedCollector } from "./host/processes.ts";
+import { isManagedCollector, listProcesses } from "./host/processes.ts";
 import { CannotStart } from "./disk/host-folder.ts";
 import type { Log, ServiceManager } from "./host/service.ts";
 import { readSupervisorVersion } from "./host/supervisor-version.ts";
@@ -50,6 +50,8 @@ import { credentialProblems, readTls, readToken } from "./setup/credentials.ts";
 import { logOutput } from "../files/log-output.ts";
 import type { Queue } from "../domain/sampling/reload.ts";
 import { CountSource } from "./data-flow/count-source.ts";
+import { DiskRoom, isOnFullDisk } from "./queues/disk-room.ts";
+import { EmptiedFilesRepair } from "./recovery/repair-emptied-files.ts";
 import { RestartGuard, type GuardDeps } from "./queues/restart-guard.ts";
 import { settingAt } from "../domain/collector/config.ts";
 
@@ -63,6 +65,7 @@ export type UpdaterParts = {
   flow: FlowReporting;
   /** Exists only on Linux. */
   guard: RestartGuard | undefined;
+  room: DiskRoom;
   queues: () => Promise<readonly Queue[] | undefined>;
   launch: () => Promise<CollectorLaunch>;
 };
@@ -74,7 +77,7 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
   const onStop = async (): Promise<void> => await guard?.prepareStop();
   const service = ports.service(createService(settings, { log, perform: ports.perform, onStop }, hooks));
   const rootKeeper = keeperOf(settings, log);
-  const mending = mendingOf(settings, { service, files, log });
+  const mending = mendingOf(settings, service, folder);
   const { update, supervisor, installDir, binary, runDir } = settings;
   const layout = new Layout({ installDir, binary, activation: update.activation }, files);
   const launch = async (): Promise<CollectorLaunch> =>
@@ -113,13 +116,15 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
   const metrics = metricsOf(settings, host, launch);
   const readCounters = createCounterReader(metrics);
   const queues: UpdaterParts["queues"] = async () => (await readCounters())?.exporters;
-  const guard = guardOf(settings, { host, folder, launch, readCounters });
-  return { host, folder, mending, rootKeeper, launch, queues, guard, flow: flowOf(settings, host, metrics, guard) };
+  const room = new DiskRoom({ storageDir: supervisor.storageDir, launch, clock: systemClock, log });
+  const guard = guardOf(settings, { host, folder, launch, room, readCounters });
+  const flow = flowOf(settings, host, metrics, guard);
+  return { host, folder, mending, rootKeeper, launch, queues, guard, room, flow };
 }
 
 function guardOf(
   settings: UpdaterSettings,
-  { host, ...parts }: Pick<UpdaterParts, "host" | "folder" | "launch"> & Pick<GuardDeps, "readCounters">,
+  { host, ...parts }: Pick<UpdaterParts, "host" | "folder" | "launch" | "room"> & Pick<GuardDeps, "readCounters">,
 ): RestartGuard | undefined {
   const { files, clock, log, layout, preflight, service } = host;
   const { storageDir, command } = settings.supervisor;
@@ -171,7 +176,7 @@ function flowOf(
   return new FlowReporting({
     source,
     complaints,
-    positions: guard?.positions,
+    guard,
     services: new CountSource({ ...metrics, log }),
     rejections: createRejectionSource({ tails, clock, log }),
     clock,
@@ -241,13 +246,23 @@ export const childLogOf = ({ stateDir }: UpdaterSettings): string => join(stateD
 const collectorsOf = ({ installDir, binary, container, runDir }: UpdaterSettings) =>
   isManagedCollector(installDir, binary, container?.imageDir, runDir);
 
-function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "files" | "log">): StartupRepair {
+function mendingOf(settings: UpdaterSettings, service: ServiceManager, folder: StateFolder): StartupRepair {
+  const [{ storageDir }, isCollector] = [settings.supervisor, collectorsOf(settings)];
   return createStartupRepair({
-    ...deps,
+    ...folder,
+    service,
+    emptied: new EmptiedFilesRepair({
+      service,
+      folder,
+      storageDir,
+      effectiveConfig: effectiveConfigOf(settings),
+      hasRoom: () => !isOnFullDisk(storageDir),
+      hasCollector: async () => (await listProcesses()).some(isCollector),
+    }),
     clock: systemClock,
     savedConfig: savedConfigOf(settings),
     agentLog: agentLogOf(settings),
-    isCollector: collectorsOf(settings),
+    isCollector,
     holders: findHolders,
   });
 }

@@ -1,4 +1,4 @@
-/** Hosts that cannot be sent a change: they lack a variable, or their updater is offline. */
+/** Hosts that cannot be sent a change: they lack a variable or disk space, or their updater is offline. */
 import { beforeEach, expect, test } from "vitest";
 import { showStall } from "../../src/api/views/show-stall.ts";
 import { BRAND } from "../../src/domain/brand.ts";
@@ -91,4 +91,51 @@ test("a version change is explained as waiting for the host, not the server, whi
   const rollout = must(await getRollout(database.pool, "edge", must(world.newest).n));
   const stall = await showStall(database.pool, rollout, world.clock.tick());
   expect(stall).toMatchObject({ waitsFor: "host", isReasonPlain: false, reason: expect.stringContaining("h1") });
+});
+
+const reportFullDisk = ({ updaterUid }: Host) =>
+  storeReports(
+    database.pool,
+    new Map([[updaterUid, { variables: [], afterReload: [], readableFiles: [], missingFiles: [], fullDisk: "/a" }]]),
+  );
+const requests = async () => (await database.pool.query("select request from host_requests")).rows;
+const failures = async () =>
+  (await database.pool.query("select host, failure_class from attempts where failure_class is not null")).rows;
+
+test.each([{ batch: 102 }, { version: "0.161.0" }])("%j is not sent to a host with a full disk", async (change) => {
+  await world.commit({});
+  await reportFullDisk(first);
+  await world.commit(change);
+  await sweep();
+  expect([first.config?.batch, first.version]).toEqual([100, "0.160.0"]);
+  expect(await failures()).toEqual([{ host: first.uid, failure_class: "disk_full" }]);
+  expect(await countUntouched(database.pool, must(world.newest))).toMatchObject({ count: 1 });
+});
+
+test("a change is sent if the updater's answer shows that the disk has room again", async () => {
+  await world.commit({});
+  await reportFullDisk(first);
+  await world.commit({ batch: 102 });
+  expect([first.config?.batch, await requests()]).toEqual([100, [{ request: { kind: "check", files: [] } }]]);
+  await report(first);
+  await sweep();
+  expect([first.config?.batch, await failures()]).toEqual([102, []]);
+});
+
+test("a rollback asks a host with a full disk to make room, and is then sent", async () => {
+  await world.commit({});
+  await world.commit({ batch: 102 });
+  await sweep();
+  await reportFullDisk(first);
+  await accept("rollback");
+  await sweep();
+  expect(await requests()).toEqual([{ request: { kind: "check", files: [], makeRoom: true } }]);
+  expect([first.config?.batch, await failures()]).toEqual([100, []]);
+});
+
+test("a new host with a full disk delays no other host", async () => {
+  await reportFullDisk(first);
+  await world.commit({});
+  await sweep();
+  expect([first.config, second.config?.batch, world.catchUp?.holds]).toEqual([null, 100, {}]);
 });

@@ -37,6 +37,8 @@ export type ExporterFlow = Component & {
   keepsLines?: true;
   /** In up to three reports of a run: an earlier collector may have skipped lines, because no pin was in place. */
   skippedLines?: true;
+  /** The queue's disk has no room for a restart. */
+  hasFullDisk?: true;
   /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;
   /**

@@ -85,7 +85,7 @@ const encodeComplaints = ({ isFromStart, rows }: Complaints, hasErrors: boolean)
 ];
 
 const hasFlag = (flags: unknown, flag: number): boolean => isCount(flags) && (flags & flag) !== 0;
-const QUEUE = { isBatching: 1, delaysLines: 2, keepsLines: 4, skippedLines: 8 } as const;
+const QUEUE = { isBatching: 1, delaysLines: 2, keepsLines: 4, skippedLines: 8, hasFullDisk: 16 } as const;
 const QUEUE_FLAGS = Object.keys(QUEUE) as (keyof typeof QUEUE)[];
 
 /** An absent value is null if another one follows it, and is left out otherwise. */
@@ -217,6 +217,7 @@ const decodeExporter = ([
   ...(hasFlag(queue, QUEUE.delaysLines) && { delaysLines: true }),
   ...(hasFlag(queue, QUEUE.keepsLines) && { keepsLines: true }),
   ...(hasFlag(queue, QUEUE.skippedLines) && { skippedLines: true }),
+  ...(hasFlag(queue, QUEUE.hasFullDisk) && { hasFullDisk: true }),
 });
 
 function rowsOf(value: unknown, counts: number): Row[] | undefined {

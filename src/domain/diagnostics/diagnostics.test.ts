@@ -20,6 +20,7 @@ describe("the references of a configuration", () => {
 
 describe("the reference check", () => {
   const report = { variables: ["A"], afterReload: ["B"], readableFiles: ["/a"], missingFiles: ["/b"] };
+  const full = { ...report, fullDisk: "/a" };
   const [answered, silent] = [
     { ageMs: 1, isAnswered: true },
     { ageMs: 800, isAnswered: false },
@@ -36,8 +37,22 @@ describe("the reference check", () => {
     ["env:C", { request: silent }, "wait"],
     ["env:C", { request: silent, isNewContainer: true }, "refuse"],
     ["env:C", { request: silent, isNewContainer: true, report: null }, "send"],
+    ["env:A", { report: full }, "ask"],
+    ["env:A", { report: full, request: answered }, "refuse"],
+    ["env:A", { report: full, request: { ageMs: 10_000, isAnswered: false } }, "refuse"],
+    ["env:C", { mayRefuse: false }, "send"],
+    ["env:C", { mayRefuse: false, report: full }, "ask"],
+    ["env:C", { mayRefuse: false, report: full, request: answered }, "send"],
+    ["env:C", { mayRefuse: false, report: full, request: { ageMs: 3_000, isAnswered: false } }, "send"],
   ])("for %s with the facts %j, decides to %s", (reference, facts, expected) => {
-    const usual = { added: [reference], restarts: false, isNewContainer: false, report, request: null };
+    const usual = {
+      added: [reference],
+      restarts: false,
+      isNewContainer: false,
+      mayRefuse: true,
+      report,
+      request: null,
+    };
     expect(decideReferences({ ...usual, ...facts }).do).toBe(expected);
   });
 

@@ -1,13 +1,17 @@
-/** Decides whether a configuration that adds references may be sent to a host. */
+/** Decides whether a change may be sent to a host that could lack a reference, or room on its disk. */
+import type { FailureClass } from "../brand.ts";
+import { printableName } from "../explain/describe-headline.ts";
 import type { Intent } from "../rollout/blockers.ts";
 import { asWritten, filesOf, stateOf, unresolvedOf, type AddedReferences, type ReferenceState } from "./references.ts";
 import type { ReferenceReport } from "./wire.ts";
 
-/** Reverts and rollbacks skip the reference check. */
+/** Reverts and rollbacks are never refused. */
 export const isChecked = (direction: string, intent: Intent): boolean =>
   direction === "forward" && intent !== "revert" && intent !== "rollback";
 
 export type ReferenceFacts = AddedReferences & {
+  /** Otherwise, the check only lets the updater make room on a full disk. */
+  mayRefuse: boolean;
   /** True for a container that serves nothing until it has its first configuration. */
   isNewContainer: boolean;
   /** The updater's latest report, which includes its answer. */
@@ -15,13 +19,15 @@ export type ReferenceFacts = AddedReferences & {
   /** The check that was requested for this offer. */
   request: { ageMs: number; isAnswered: boolean } | null;
 };
+export type OfferRefusal = { failureClass: Extract<FailureClass, "unresolved_reference" | "disk_full">; cause: string };
 export type ReferenceDecision =
   | { do: "send" }
   | { do: "ask" | "wait"; forMs: number }
-  | { do: "refuse"; cause: string };
+  | ({ do: "refuse" } & OfferRefusal);
 
 const ANSWER_MS = 10_000;
 const NEW_CONTAINER_ANSWER_MS = 750;
+const ROLLBACK_ANSWER_MS = 3_000;
 const MAX_NAMED = 10;
 const NOTES: Partial<Record<ReferenceState, string>> = {
   needs_reload: " (set, but not reloaded)",
@@ -30,17 +36,24 @@ const NOTES: Partial<Record<ReferenceState, string>> = {
 };
 
 export function decideReferences(facts: ReferenceFacts): ReferenceDecision {
-  const { added, report, request } = facts;
+  const { added, report, request, mayRefuse } = facts;
   // A file can disappear at any time, but the environment of a process stays.
-  if (filesOf(added).length === 0 && added.every((it) => stateOf(it, report) === "resolved")) return { do: "send" };
-  const limitMs = facts.isNewContainer ? NEW_CONTAINER_ANSWER_MS : ANSWER_MS;
+  const isResolved = filesOf(added).length === 0 && added.every((it) => stateOf(it, report) === "resolved");
+  if (report?.fullDisk === undefined && (isResolved || !mayRefuse)) return { do: "send" };
+  const limitMs = facts.isNewContainer ? NEW_CONTAINER_ANSWER_MS : mayRefuse ? ANSWER_MS : ROLLBACK_ANSWER_MS;
   if (request === null) return { do: "ask", forMs: limitMs };
   if (!request.isAnswered && request.ageMs < limitMs) return { do: "wait", forMs: limitMs - request.ageMs };
+  if (!mayRefuse) return { do: "send" };
+  if (report?.fullDisk !== undefined) {
+    const cause = `the disk of ${printableName(report.fullDisk)} is full, so the change was not sent`;
+    return { do: "refuse", failureClass: "disk_full", cause };
+  }
   const names = unresolvedOf(facts, report).map((it) => asWritten(it) + (NOTES[stateOf(it, report)] ?? ""));
   if (names.length === 0) return { do: "send" };
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
   const list = names.slice(0, MAX_NAMED).join(", ") + more;
-  return { do: "refuse", cause: `the host cannot resolve ${list}, so the configuration was not sent` };
+  const cause = `the host cannot resolve ${list}, so the configuration was not sent`;
+  return { do: "refuse", failureClass: "unresolved_reference", cause };
 }
 
 /** Whether to offer a refused configuration again. A restarted updater does not report a file until an offer asks for it. */

@@ -33,6 +33,8 @@ const referenceReport = z.object({
   unreadableFiles: names(LIMITS.files).optional(),
   /** The references in the configuration that the collector runs. The server never has an adopted one. */
   used: names(LIMITS.used).optional(),
+  /** The supervisor's folder or that of a queue, if its disk has no room for a restart. */
+  fullDisk: z.string().max(LIMITS.nameChars).optional(),
 });
 export type ReferenceReport = z.output<typeof referenceReport>;
 
@@ -41,7 +43,8 @@ export const sampleSeconds = z.int().min(SAMPLE_LIMITS.seconds.least).max(SAMPLE
 export const samplePublicKey = z.string().regex(/^MCowBQYDK2VuAyEA[A-Za-z0-9+/]{43}=$/, "must be an X25519 public key");
 
 const request = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("check"), files: names(LIMITS.files) }),
+  /** With `makeRoom`, a restart follows even if a disk is full. */
+  z.object({ kind: z.literal("check"), files: names(LIMITS.files), makeRoom: z.boolean().optional() }),
   z.object({
     kind: z.literal("logs"),
     lines: z.int().min(1).max(LIMITS.lines),

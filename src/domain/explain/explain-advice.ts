@@ -37,7 +37,7 @@ const TO_DO: Record<FailureClass, ToDo> = {
   policy_refused: "change the policy in the updater's configuration on the host, or choose another version",
   preflight:
     "read the updater's log on the host: the new binary either did not run or rejected the host's configuration",
-  disk_full: thenRetry("free disk space in the updater's install and state directories"),
+  disk_full: thenRetry("free disk space on the host"),
   install: thenRetry("read the updater's log on the host"),
   health:
     "read the collector's log with `myrctl logs HOST --failed` or on the host, then commit a fix or revert the change",

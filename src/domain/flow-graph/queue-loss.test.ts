@@ -84,6 +84,11 @@ test.each([
     () => lost([...PINNED], { otlp: STORED, receiver: "filelog", continuesReading: false }),
     [null, false],
   ],
+  [
+    "a dead backend, on a full disk",
+    () => lost([{ queueSize: 120, hasFullDisk: true }], { otlp: STORED }),
+    [null, false],
+  ],
   ["an unknown configuration", () => lost(DEAD, { isKnown: false }), [null, false]],
 ])("a restart loses the queue of %s", (_name, run, expected) => {
   expect(run()).toEqual([expected]);
@@ -92,6 +97,7 @@ test.each([
 test.each([
   ["a persistent queue", () => lost(DEAD, { otlp: { sending_queue: { storage: "file_storage" } } })],
   ["a persistent queue with room for a file's lines", () => lost(DEAD, { otlp: STORED, receiver: "filelog" })],
+  ["an empty queue on a full disk", () => lost([{ sent: 6_000, hasFullDisk: true }], { otlp: STORED })],
   ["a full persistent queue whose senders are refused", () => lost(FULL, { otlp: STORED })],
   ["a file receiver whose positions are pinned", () => lost([...PINNED], { otlp: STORED, receiver: "filelog" })],
   ["a queue that drained before the collector was killed", () => lost(SLOW, { tookMs: 3_000 })],

@@ -39,6 +39,8 @@ export type LostQueue = {
   isPending?: true;
   /** The queue is kept, but a log receiver stopped before its lines were in it. */
   wasFull?: true;
+  /** The queue is kept, but the next collector may have had no room to rewrite the requests that were in flight. */
+  hadFullDisk?: true;
   /** The run in which the updater reported those lines. Its report that they were repeated removes this entry. */
   run?: string;
 };
@@ -85,7 +87,18 @@ export function lostQueues(restart: Restart): LostQueue[] {
         ? { ...it, isCertain: false, isPending: true }
         : it,
   );
-  return [...left, ...exporters.filter((it) => losesLines(it, restart)).map(linesFor)];
+  const dropped = exporters
+    .filter(
+      (it) => meetsFullDisk(it, restart) && !left.some((one) => one.exporter === it.id && one.signal === it.signal),
+    )
+    .map(({ id, signal }): LostQueue => ({ exporter: id, signal, items: null, isCertain: false, hadFullDisk: true }));
+  return [...left, ...dropped, ...exporters.filter((it) => losesLines(it, restart)).map(linesFor)];
+}
+
+/** The disk or the queue may have filled after the last report. */
+function meetsFullDisk(before: ExporterFlow, { after }: Restart): boolean {
+  const both = [before, find(after.exporters, before) ?? before];
+  return both.some((it) => it.hasFullDisk) && both.some(hasQueuedData);
 }
 
 /** What the updater has found out about earlier restarts. */
@@ -235,7 +248,10 @@ function someText(all: readonly string[], noun: string): string {
   return listText([...names.slice(0, MOST_NAMED), ...more]);
 }
 
-const placeOf = (it: LostQueue): typeof ON_DISK => (it.wasFull ? FULL : it.isOnDisk ? ON_DISK : IN_MEMORY);
+function placeOf({ wasFull, hadFullDisk, isOnDisk }: LostQueue): typeof ON_DISK {
+  if (hadFullDisk) return FULL_DISK;
+  return wasFull ? FULL : isOnDisk ? ON_DISK : IN_MEMORY;
+}
 
 /** `losses`: oldest first. `of` names their rollouts, unless the reader knows them. */
 export function summarizeLosses(losses: readonly HostLoss[], of = ""): LossSummary | undefined {
@@ -253,10 +269,11 @@ export function summarizeLosses(losses: readonly HostLoss[], of = ""): LossSumma
   };
 }
 
-const KINDS = ["measured", "unmeasured", "pending", "full"] as const;
+const KINDS = ["measured", "unmeasured", "pending", "disk", "full"] as const;
 type Kind = (typeof KINDS)[number];
 
-function kindOf({ wasFull, isPending, isUnmeasured }: LostQueue): Kind {
+function kindOf({ wasFull, hadFullDisk, isPending, isUnmeasured }: LostQueue): Kind {
+  if (hadFullDisk) return "disk";
   if (wasFull) return "full";
   return isPending ? "pending" : isUnmeasured ? "unmeasured" : "measured";
 }
@@ -277,6 +294,8 @@ function describeLosses(all: readonly HostLoss[], kind: Kind, of: string): strin
   const when = `${losses.length > 1 ? "first " : ""}at ${instantText(first.atMs)}`;
   if (kind === "full")
     return `${restart} may have lost log records, ${when}: a stopping receiver skips the rest of a compressed, moved or deleted file, and up to a few hundred lines that wait for room in ${listText(places)}`;
+  if (kind === "disk")
+    return `${restart} may have lost ${amountText(queues)}, ${when}: on a full disk, a starting collector can drop requests from ${listText(places)}`;
   if (kind === "pending")
     return `${restart} left ${amountText(queues)} in ${listText(places)}, ${when}: the updater has not reported this data as sent`;
   if (kind === "unmeasured")
@@ -298,6 +317,10 @@ const IN_MEMORY = {
 const ON_DISK = {
   noun: "abandoned on-disk queue",
   todo: "the abandoned queue's file stays on the host; an exporter with that ID and storage sends its data",
+};
+const FULL_DISK = {
+  noun: "on-disk queue",
+  todo: "free space on the queue's disk; then check the backend for a gap, and send that data again if its source still has it",
 };
 const FULL = {
   noun: "on-disk queue",

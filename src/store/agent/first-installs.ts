@@ -135,7 +135,9 @@ async function closeUnlessSent(tx: Db, closed: FirstInstallChanges["closed"], no
         and ${msOf("o.token_at")} is not distinct from c."tokenMs" returning o.host`,
     [jsonb(closed), now],
   );
-  return new Set(closed.map(({ updater }) => updater)).difference(new Set(rows.map(({ host }) => host)));
+  const open = new Set(closed.map(({ updater }) => updater));
+  for (const { host } of rows) open.delete(host);
+  return open;
 }
 
 /** Writes what was decided and wakes the updaters that have a new offer. */

@@ -79,7 +79,9 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
       ...it,
       // Opening the file again brings back only what is in it.
       file: queueFilesOf(
-        keepers.filter(({ id, signal }) => id === it.exporter && signal === it.signal && !it.wasFull),
+        keepers.filter(
+          ({ id, signal }) => id === it.exporter && signal === it.signal && !it.wasFull && !it.hadFullDisk,
+        ),
         hash,
       )[0],
     }));

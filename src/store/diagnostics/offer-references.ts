@@ -1,16 +1,34 @@
-/** Reads and writes the state of the check that a host can resolve the references in an offered configuration. */
+/** Reads and writes the state of the check that a host can resolve the references in an offer, and has room for it. */
 import { agentChangePayloads } from "../../domain/agents/agent-change.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
-import type { ReferenceFacts } from "../../domain/diagnostics/reference-check.ts";
+import type { OfferRefusal, ReferenceFacts } from "../../domain/diagnostics/reference-check.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { HAS_DIAGNOSTICS, readAdded, type ConfigChange } from "./references.ts";
 
-export type OfferReferences = ReferenceFacts & { offer: string; host: string; recipient: string; updater: string };
+export type OfferReferences = Omit<ReferenceFacts, "mayRefuse"> & {
+  offer: string;
+  host: string;
+  recipient: string;
+  updater: string;
+  isStepBack: boolean;
+};
+
+/** Those of these collectors whose updater has last reported a full disk. */
+export async function findFullDisks(db: Db, hosts: readonly string[]): Promise<Set<string>> {
+  if (hosts.length === 0) return new Set();
+  const { rows } = await db.query<{ host: string }>(
+    `select u.collector_uid as host from reference_reports r
+        cross join lateral (select * from agents where uid = r.updater offset 0) u
+      where r.report ? 'fullDisk' and u.link = 'linked' and u.connected and u.collector_uid = any($1::uuid[])`,
+    [hosts],
+  );
+  return new Set(rows.map(({ host }) => host));
+}
 
 /**
- * Returns only offers that may add a reference, and whose host has a connected updater that can check it. A new host's
+ * Returns only offers that may add a reference or meet a full disk, if a connected updater can check that. A new host's
  * configuration can be due before its updater has read the collector's UID; name and credential then identify the
  * updater.
  */
@@ -21,7 +39,7 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
         encode(c.applied_config_hash, 'hex') as "fromConfig", encode(o.config_hash, 'hex') as "toConfig",
         (c.applied_config_hash is null and not c.receives_data
           and u.attributes->>'${BRAND.attributes.installMethod}' = 'container') is true as "isNewContainer",
-        (select report from reference_reports where updater = u.uid) as report,
+        r.report, a.step_back is not null as "isStepBack",
         (select jsonb_build_object('isAnswered', response is not null,
            'ageMs', extract(epoch from clock_timestamp() - requested_at) * 1000) from host_requests where id = o.id) as request
        from unnest((select $1::uuid[])) as asked(id) join offers o using (id) join agents c on c.uid = o.host
@@ -31,9 +49,10 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
                and kind = 'updater' and credential = c.credential and coalesce(collector_uid, c.uid) = c.uid
                and c.applied_config_hash is null) found where connected limit 1) u
          left join attempts a using (fleet, n, host, attempt)
-      where ((select host_references from configs where hash = o.config_hash)
-          <@ (select host_references from configs where hash = c.applied_config_hash)) is not true
-        and ${HAS_DIAGNOSTICS} and a.step_back is null
+         left join lateral (select report from reference_reports where updater = u.uid offset 0) r on true
+      where (r.report ? 'fullDisk' or ((select host_references from configs where hash = o.config_hash)
+          <@ (select host_references from configs where hash = c.applied_config_hash)) is not true)
+        and ${HAS_DIAGNOSTICS}
         -- After a handover, the configuration offer only confirms what the host already runs.
         and not (a.paired is true and o.kind = 'config' and (select bool_or(e.kind = 'package') from offers e
           where (e.fleet, e.n, e.host, e.attempt) = (o.fleet, o.n, o.host, o.attempt)))`,
@@ -43,15 +62,17 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
   return rows.map((row) => ({ ...row, added: addedBy(row) }));
 }
 
-/** Marks unsent offers as having an unresolved reference. The next evaluation then fails their attempts. */
-export async function markUnresolved(
+/** Marks unsent offers as refused. The next evaluation then fails their attempts. */
+export async function markRefused(
   tx: Db,
-  refused: readonly { offer: string; host: string; cause: string }[],
+  refused: readonly ({ offer: string; host: string } & OfferRefusal)[],
 ): Promise<void> {
   if (refused.length === 0) return;
+  const byOffer = Object.fromEntries(refused.map(({ offer, cause, failureClass }) => [offer, { cause, failureClass }]));
   await tx.query(
-    "update offers set unresolved = $2::jsonb ->> id::text where id = any($1::uuid[]) and sent_at is null",
-    [refused.map(({ offer }) => offer), jsonb(Object.fromEntries(refused.map(({ offer, cause }) => [offer, cause])))],
+    `update offers set unresolved = $2::jsonb -> id::text ->> 'cause', refusal = $2::jsonb -> id::text ->> 'failureClass'
+      where id = any($1::uuid[]) and sent_at is null`,
+    [Object.keys(byOffer), jsonb(byOffer)],
   );
   for (const payload of agentChangePayloads({ scope: "progress", hosts: refused.map(({ host }) => host) }))
     await notify(tx, CHANNELS.agents, payload);

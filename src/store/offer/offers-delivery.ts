@@ -49,7 +49,7 @@ export type OpenOffer = {
   sentAt: Date | null;
   tokenAt: Date | null;
   intent: Intent;
-  /** Whether the configuration adds a reference that the host cannot resolve. */
+  /** Whether the offer is refused, because the host cannot resolve a reference or has a full disk. */
   isUnresolved: boolean;
   /** The blockers that apply to an offer with this intent. */
   blockedBy: Blocker[];

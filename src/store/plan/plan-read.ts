@@ -173,7 +173,7 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
           and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
           as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
         n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted",
-        n = 0 and failure_class in ('incompatible', 'unresolved_reference') as "isUnfit"
+        n = 0 and failure_class in ('incompatible', 'unresolved_reference', 'disk_full') as "isUnfit"
        from (select distinct on (a.host) a.host, a.n, a.intent, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at, coalesce(a.error, '') as error,
              jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,

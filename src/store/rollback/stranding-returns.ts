@@ -1,14 +1,17 @@
-/** The hosts whose rollback would abandon an exporter's data on disk, or drop the lines that wait for it. */
+/** The hosts whose rollback would abandon an exporter's data on disk, drop the lines that wait for it, or meet a full disk. */
 import { describeStrandedReturn, leftByReturn } from "../../domain/collector/stored-state.ts";
 import type { Db } from "../database.ts";
 import { findQueueSenders } from "../data-flow/abandoned-queues.ts";
 import { readFlowChanges } from "../data-flow/flow-changes.ts";
 import { findCongested } from "../data-flow/stranded-queues.ts";
+import { findFullDisks } from "../diagnostics/offer-references.ts";
 import type { Returns } from "./read-returns.ts";
 
 /** Parsing is slow, and a preview must be quick. */
 const MAX_PAIRS = 10;
 const DROPS_LINES = "the restart could drop or repeat log lines that wait for room in a queue on disk";
+const FULL_DISK =
+  "the disk is full, so the restart could drop queued data, or leave no collector running until you free space";
 
 /** By host, a sentence about the exporters. Only the most common pairs of configurations are read. */
 export async function strandingReturns(db: Db, { returns, configs }: Returns): Promise<Map<string, string>> {
@@ -35,10 +38,10 @@ export async function strandingReturns(db: Db, { returns, configs }: Returns): P
       return warning === undefined ? [] : [[uid, warning] as const];
     }),
   );
-  for (const uid of await findCongested(
-    db,
-    returns.map((it) => it.uid),
-  ))
-    warnings.set(uid, [warnings.get(uid) ?? [], DROPS_LINES].flat().join("; "));
+  const warn = (uid: string, text: string): unknown =>
+    warnings.set(uid, [warnings.get(uid) ?? [], text].flat().join("; "));
+  const uids = returns.map((it) => it.uid);
+  for (const uid of await findCongested(db, uids)) warn(uid, DROPS_LINES);
+  for (const uid of await findFullDisks(db, uids)) warn(uid, FULL_DISK);
   return warnings;
 }

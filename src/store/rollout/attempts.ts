@@ -2,6 +2,7 @@
  * Reads attempts in progress with their hosts' reports, and advances them by compare-and-set. A transition applies only
  * to the row state that it was evaluated from, so a stale observer changes nothing.
  */
+import type { OfferRefusal } from "../../domain/diagnostics/reference-check.ts";
 import type { FailureClass } from "../../domain/brand.ts";
 import type {
   AttemptFacts,
@@ -94,7 +95,7 @@ type Row = {
   packagesHash: string | null;
   offerConfig: string | null;
   sent: boolean;
-  unresolved: string | null;
+  refusal: OfferRefusal | null;
   handover: HandoverFacts | null;
 };
 
@@ -132,7 +133,9 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
         case when c.drift = '{}' then encode(c.drift_of, 'hex') end as "effectiveOf",
         missing_components(g.config, c.credential, c.components_hash) as missing, u.uid is not null as "hasUpdater",
         u.update_attempt as "updateAttempt", u.package_status as "packageStatus", o.direction as "offerDirection",
-        encode(o.packages_hash, 'hex') as "packagesHash", o.sent_at is not null as sent, o.unresolved, ${HANDOVER} as handover
+        encode(o.packages_hash, 'hex') as "packagesHash", o.sent_at is not null as sent, ${HANDOVER} as handover,
+        case when o.unresolved is not null then jsonb_build_object('cause', o.unresolved,
+          'failureClass', coalesce(o.refusal, 'unresolved_reference')) end as refusal
        from unnest((select $3::uuid[])) as asked(host)
          cross join lateral (select * from targets where fleet = $1 and n = $2 and host = asked.host offset 0) t ${ITS_ATTEMPT}
          cross join lateral (select case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end as config) g
@@ -150,8 +153,7 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
 const ms = (at: Date | null): number | null => at?.getTime() ?? null;
 
 function toInFlight(row: Row): InFlight {
-  const { host, attempt, wave, target, known, hasUpdater, offerDirection, packagesHash, sent, unresolved, handover } =
-    row;
+  const { host, attempt, wave, target, known, hasUpdater, offerDirection, packagesHash, sent, refusal, handover } = row;
   return {
     host,
     attempt,
@@ -181,7 +183,7 @@ function toInFlight(row: Row): InFlight {
     offer:
       offerDirection === null
         ? null
-        : { direction: offerDirection, packagesHash, sent, unresolved, handover, config: row.offerConfig },
+        : { direction: offerDirection, packagesHash, sent, refusal, handover, config: row.offerConfig },
     collector: known ? toCollector(row) : null,
     updater: hasUpdater ? { attempt: row.updateAttempt, packageStatus: row.packageStatus } : null,
   };

@@ -311,7 +311,7 @@ export async function setWave(
  */
 export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
   and failure_class is distinct from 'already_unhealthy'
-  and ($2::int, failure_class) is distinct from (0, 'unresolved_reference')
+  and ($2::int = 0 and failure_class in ('unresolved_reference', 'disk_full')) is not true
   and (direction, failure_class) is distinct from ('back', 'policy_refused')`;
 
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */

@@ -22,7 +22,7 @@ type Deps = {
   rejections: RejectionSource;
   complaints: ComplaintSource;
   services: Pick<CountSource, "follow" | "isSettled" | "take" | "close">;
-  positions?: { mark(summary: FlowSummary): Promise<FlowSummary> } | undefined;
+  guard?: { mark(summary: FlowSummary): Promise<FlowSummary> } | undefined;
   clock: Clock;
   log: Log;
 };
@@ -115,7 +115,7 @@ export class FlowReporting {
 
   /** Reports if a reading is due. Returns the time until the next one. */
   private async poll(isUpdating: boolean, errors?: ErrorSource, consent?: Consent): Promise<number> {
-    const { source, complaints, services, positions, clock } = this.deps;
+    const { source, complaints, services, guard, clock } = this.deps;
     const { reporter } = this;
     const stamp = source.configStamp();
     if (isUpdating || stamp !== (this.stamp ?? stamp)) reporter.noteChange(clock.monotonicMs());
@@ -129,7 +129,7 @@ export class FlowReporting {
         const counts = reporter.noteReading(read, { newRun, restarts: read.restarts });
         if (counts !== undefined && "run" in counts) {
           const taken = { ...counts, complaints: complaints.take(), services: services.take(counts, read.toMs) };
-          const report = (await positions?.mark(taken)) ?? taken;
+          const report = (await guard?.mark(taken)) ?? taken;
           this.send(errors === undefined ? report : await this.withErrors(report, read.toMs, errors));
         } else this.send(counts);
       }

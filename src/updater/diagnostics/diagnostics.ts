@@ -113,14 +113,19 @@ export class Diagnostics {
     return await mine;
   }
 
-  /** Whether the last report describes the latest sample of the collector. It needs no system call. */
+  /** Whether the last report describes the latest sample of the collector. It runs no program. */
   private isReported(): boolean {
     const run = this.deps.host.health.deps.collector?.latest?.().run;
     return (
       run !== undefined &&
       this.sent?.stamp === `${run.supervisorPid} ${run.configStamp}` &&
-      this.sent.report.missingFiles.length === 0
+      this.sent.report.missingFiles.length === 0 &&
+      this.sent.report.fullDisk === this.fullDisk()
     );
+  }
+
+  private fullDisk(): string | undefined {
+    return this.deps.room.fullFolder()?.slice(0, LIMITS.nameChars);
   }
 
   private async reportChanges(isForced = false): Promise<void> {
@@ -129,7 +134,7 @@ export class Diagnostics {
     await this.inTurn(async () => {
       const supervisorPid = (await health.deps.collector?.())?.runs.run?.supervisorPid;
       const stamp = `${supervisorPid} ${stampOf(preflight.effectiveConfig ?? "")}`;
-      const last = isForced ? undefined : this.sent;
+      const last = isForced || this.sent?.report.fullDisk !== this.fullDisk() ? undefined : this.sent;
       const atMs = clock.monotonicMs();
       if (last?.stamp === stamp && (last.report.missingFiles.length === 0 || atMs < last.atMs + MISSING_FILES_MS))
         return;
@@ -141,6 +146,13 @@ export class Diagnostics {
   }
 
   private async report(): Promise<ReferenceReport> {
+    const [references, fullDisk] = [await this.references(), this.fullDisk()];
+    if (fullDisk !== undefined && fullDisk !== this.sent?.report.fullDisk)
+      this.deps.host.log.warn({ folder: fullDisk }, "a disk is full; changes fail until it has room");
+    return { ...references, ...(fullDisk !== undefined && { fullDisk }) };
+  }
+
+  private async references(): Promise<ReferenceReport> {
     const { host } = this.deps;
     try {
       const used = referencesOf(await readEffectiveConfig(host, "${"));
@@ -179,6 +191,7 @@ export class Diagnostics {
     if (request.kind === "sample") return await this.sample(id, request);
     if (request.kind === "sample_part") return this.deps.sampler.part(request);
     if (request.kind === "reload") return await this.reload();
+    if (request.kind === "check" && request.makeRoom === true) await this.deps.room.release();
     return await this.inTurn(async () => {
       if (request.kind !== "check") return await this.logs(request);
       this.askedFiles = request.files;
@@ -191,6 +204,8 @@ export class Diagnostics {
   private async sample(id: string, request: Extract<HostRequest, { kind: "sample" }>): Promise<HostResponse> {
     if (!this.deps.allowsSamples)
       return { kind: "refused", reason: "diagnostics.samples is off in the updater's configuration" };
+    const full = this.fullDisk();
+    if (full !== undefined) return { kind: "refused", reason: `the disk of ${full} is full` };
     const response = await this.deps.sampler.start(id, request);
     if (response.kind !== "refused") return response;
     // The collector's error can quote a variable's value.

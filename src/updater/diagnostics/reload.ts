@@ -6,6 +6,7 @@ import { readSupervisorConfig } from "../install/collector-launch.ts";
 import { waitHealthy } from "../install/health.ts";
 import type { HostDeps } from "../install/install-deps.ts";
 import { rejectionOf } from "../install/preflight.ts";
+import type { DiskRoom } from "../queues/disk-room.ts";
 import { savedConfigProblem } from "../recovery/saved-config.ts";
 import { readEffectiveConfig, type HostValues } from "./host-values.ts";
 
@@ -15,6 +16,7 @@ const MIN_HEALTH_MS = 4_000;
 
 export type ReloadDeps = {
   host: HostDeps;
+  room: Pick<DiskRoom, "fullFolder" | "release">;
   /** Returns undefined if no collector is installed. */
   collectorPath: () => Promise<string | undefined>;
   /** Skips `work` during an update. */
@@ -49,11 +51,13 @@ export async function reload(values: HostValues, deps: ReloadDeps): Promise<Host
 
 async function whyUnsafe(
   { launch, running, supervisor }: HostValues,
-  { host, collectorPath }: ReloadDeps,
+  { host, room, collectorPath }: ReloadDeps,
 ): Promise<string | undefined> {
   const { preflight, clock, log } = host;
   const binaryPath = await collectorPath();
   if (binaryPath === undefined) return "no collector is installed";
+  const full = room.fullFolder();
+  if (full !== undefined) return `the disk of ${full} is full`;
   const next = launch.environment;
   if (next === undefined && running !== undefined) return "an environment file of the supervisor cannot be read";
   const config = await readEffectiveConfig(host);

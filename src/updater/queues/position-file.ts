@@ -4,11 +4,12 @@
  * the pinned positions. So nothing has to happen during the restart, whatever causes it. Linux only.
  */
 import { hash } from "node:crypto";
-import { closeSync, constants, fstatSync, openSync, readSync, statfsSync, statSync, type Stats } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync, statSync, type Stats } from "node:fs";
 import { basename } from "node:path";
 import type { Save } from "../../domain/updater/log-positions.ts";
 import { MAX_FOREIGN_BYTES } from "../disk/files.ts";
 import { lastPathOf, visible, type Descriptor } from "../host/ports.ts";
+import { isOnFullDisk } from "./disk-room.ts";
 import { shell, type ShellDeps } from "./storage-shell.ts";
 
 /** `link` is the descriptor in `/proc`. `path` may have been deleted or replaced. */
@@ -16,7 +17,6 @@ export type OpenFile = { link: string; path: string; inode: number };
 
 const LIVE = ".myriarch-live";
 const SPARE = ".myriarch-spare";
-const ROOM_BYTES = 16 * 1024 ** 2;
 const timeoutMs = 10_000;
 
 /** A collector locks the file that it has open. A second name that is not locked is left from an earlier collector. */
@@ -55,10 +55,7 @@ export function closedMsOf({ link, path, inode }: OpenFile): number | undefined 
 }
 
 /** A collector that starts on a full disk can discard its queues, which no pin makes up for. */
-export function hasRoom({ path }: OpenFile): boolean {
-  const found = visible(() => statfsSync(path), undefined);
-  return found !== undefined && found.bavail * found.bsize >= ROOM_BYTES;
-}
+export const hasRoom = ({ path }: OpenFile): boolean => statOf(path) !== undefined && !isOnFullDisk(path);
 
 /** It asks no file system about other files, because one with logs may hang. */
 export function findOpen(descriptors: readonly Descriptor[], name: string): OpenFile | undefined {

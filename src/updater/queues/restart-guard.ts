@@ -1,6 +1,7 @@
 /** Follows the collector's configuration, so that a restart does not hang, skip lines or leave a queue unsent. Linux only. */
 import { hash } from "node:crypto";
 import { stat } from "node:fs/promises";
+import type { FlowSummary } from "../../domain/data-flow/summary.ts";
 import { addsSettings, earlyKillOf, holdsNothingInMemory, type EarlyKill } from "../../domain/updater/hung-stop.ts";
 import { rewindableReaders } from "../../domain/updater/log-positions.ts";
 import { readForeignFile } from "../disk/files.ts";
@@ -11,6 +12,7 @@ import type { HostProcess } from "../host/host-process.ts";
 import { inspect } from "../host/processes.ts";
 import { watchFile } from "../host/watch-file.ts";
 import { AbandonedQueues } from "./abandoned-queues.ts";
+import type { DiskRoom } from "./disk-room.ts";
 import { PositionGuard, type PositionDeps } from "./position-guard.ts";
 import type { Restart } from "./rewinds.ts";
 import { runSender, type SenderDeps } from "./run-sender.ts";
@@ -22,6 +24,7 @@ export type GuardDeps = SenderDeps & {
   effectiveConfig: string;
   savedConfig: string;
   watch: CollectorWatch;
+  room: DiskRoom;
   readCounters: PositionDeps["readCounters"];
   isShuttingDown: PositionDeps["isShuttingDown"];
   /** Whether the supervisor applies a configuration with SIGHUP, so that closed ports do not mean a stop. */
@@ -30,7 +33,7 @@ export type GuardDeps = SenderDeps & {
 
 export class RestartGuard {
   readonly queues: AbandonedQueues;
-  readonly positions: PositionGuard;
+  private readonly positions: PositionGuard;
   private readonly deps: GuardDeps;
   private readonly digests = { running: "", saved: "" };
   private holdsNothing = false;
@@ -67,13 +70,26 @@ export class RestartGuard {
     const { effectiveConfig, savedConfig } = this.deps;
     const watches = [follow(effectiveConfig, () => this.readConfig()), follow(savedConfig, () => this.readSaved())];
     await turn;
+    const endReserves = this.deps.room.start();
     await Promise.all([this.queues.run(signal), this.positions.run(signal, restart)]);
     for (const end of watches) end();
+    await endReserves();
+  }
+
+  /** Adds what a restart would mean for the queues on disk. */
+  async mark(summary: FlowSummary): Promise<FlowSummary> {
+    const { exporters, ...others } = await this.positions.mark(summary);
+    const { room } = this.deps;
+    return {
+      ...others,
+      exporters: exporters.map((it) => (room.hasFullDisk(it.id) ? { ...it, hasFullDisk: true } : it)),
+    };
   }
 
   /** Call just before the supervisor is stopped. */
   async prepareStop(): Promise<void> {
     await this.positions.prepareStop();
+    await this.deps.room.release();
     this.watchStop().catch(this.warn);
   }
 
@@ -102,6 +118,7 @@ export class RestartGuard {
     if (running === undefined || running.digest === this.digests.running) return;
     this.digests.running = running.digest;
     this.queues.noteConfig(running.outlets, running.writtenMs);
+    this.deps.room.noteQueues(running.outlets);
   }
 
   /** The supervisor saves a new configuration, stops the collector, and only then writes the effective one. */

@@ -70,10 +70,11 @@ export async function keepCopies(queues: readonly AbandonedQueue[], deps: Sender
     if (name.startsWith(PREFIX) && !kept.has(name)) await shell(deps, 'rm -r "$1"', [join(deps.storageDir, name)]);
 }
 
-function pathOf(queue: Pick<AbandonedQueue, "id" | "signal" | "directory">, launch: CollectorLaunch): string {
-  const directory = expandVariables(queue.directory, launch.environment ?? {});
-  return resolve(launch.workingDirectory ?? ".", directory, queueFileName(queue));
-}
+export const queueFolderOf = (directory: string, launch: CollectorLaunch): string =>
+  resolve(launch.workingDirectory ?? ".", expandVariables(directory, launch.environment ?? {}));
+
+const pathOf = (queue: Pick<AbandonedQueue, "id" | "signal" | "directory">, launch: CollectorLaunch): string =>
+  join(queueFolderOf(queue.directory, launch), queueFileName(queue));
 
 const identify = (path: string): Promise<{ id: string; size: number } | undefined> =>
   stat(path).then(

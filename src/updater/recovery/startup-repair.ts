@@ -1,6 +1,6 @@
 /**
- * Repairs a supervisor that does not start: quarantines a saved configuration that it cannot read, stops an orphaned
- * collector, or names the unknown process that holds a port.
+ * Repairs a supervisor that does not start: restores its emptied files, quarantines a saved configuration that it cannot
+ * read, stops an orphaned collector, or names the unknown process that holds a port.
  */
 import { asStepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
@@ -11,6 +11,7 @@ import { holderText, type FindHolders } from "../host/ports.ts";
 import { endLeftovers, listProcesses, treeOf } from "../host/processes.ts";
 import type { HostProcess, PortHolder } from "../host/host-process.ts";
 import type { Log, ServiceManager } from "../host/service.ts";
+import type { EmptiedFilesRepair } from "./repair-emptied-files.ts";
 import { SavedConfigRepair } from "./repair-saved-config.ts";
 
 export type StartupRepair = {
@@ -26,6 +27,7 @@ export type StartupRepair = {
 };
 export type StartupRepairDeps = {
   service: Pick<ServiceManager, "saidSinceStart" | "supervisorPid" | "hasFailed" | "start" | "stop">;
+  emptied: Pick<EmptiedFilesRepair, "check">;
   /** The supervisor's copy of its last remote configuration. */
   savedConfig: string;
   /** The collector's own log, which is rewritten at each of its starts. */
@@ -43,13 +45,14 @@ const NEVER_CONNECTED = "never connected to the Supervisor";
 const PORT_IN_USE = /:(\d{1,5}): bind: (?:address already in use|Only one usage)/g;
 
 export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
-  const { service, log } = deps;
+  const { service, emptied, log } = deps;
   const saved = new SavedConfigRepair(deps);
   let endedOrphans = false;
   /** The supervisor's PID at the last idle check. */
   let seen: number | "unknown" | undefined;
 
   async function mend(): Promise<string | undefined> {
+    await emptied.check();
     const said = await service.saidSinceStart();
     const failed = said === undefined && (await service.hasFailed());
     if (!(await saved.look({ failed, said })) && !endedOrphans) {
@@ -64,6 +67,8 @@ export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
   }
 
   async function mendAtRest(): Promise<boolean> {
+    // The other repair would restart the supervisor on a full disk, or without its state.
+    if (await emptied.check()) return true;
     const failed = await service.hasFailed();
     const pid = failed ? undefined : ((await service.supervisorPid()) ?? "unknown");
     if (pid !== undefined && pid === seen) saved.begin(); // same PID as last time, so the supervisor did start

@@ -52,7 +52,10 @@ export async function starterHost(owner: HostOwner, name: string, options?: Enro
     ...options,
     ...nextConfig(),
     blueprint: specOf(starter),
-    prepare: (fresh) => fresh.run("echo OTLP_TOKEN=any >>/etc/opampsupervisor/opampsupervisor.conf"),
+    prepare: async (fresh) => {
+      await fresh.run("echo OTLP_TOKEN=any >>/etc/opampsupervisor/opampsupervisor.conf");
+      await options?.prepare?.(fresh);
+    },
   });
   let last: Rollout;
   const rollOut = async (desired: Desired): Promise<void> => {

@@ -3,7 +3,7 @@ import { loadAgents } from "../../../src/store/agent/agents.ts";
 import { readAbsences, readExpired, readReturned, recordDepartures } from "../../../src/store/agent/departures.ts";
 import { readDownloadables } from "../../../src/store/artifact/downloads.ts";
 import type { Db, Pool } from "../../../src/store/database.ts";
-import { readOfferReferences } from "../../../src/store/diagnostics/offer-references.ts";
+import { findFullDisks, readOfferReferences } from "../../../src/store/diagnostics/offer-references.ts";
 import { readPendingChanges, storeReports } from "../../../src/store/diagnostics/references.ts";
 import { retryResolved } from "../../../src/store/diagnostics/retry-resolved.ts";
 import { countByCommit } from "../../../src/store/fleet/applied-configs.ts";
@@ -99,6 +99,7 @@ export const BATCH_PROBES: Record<string, Probe> = {
       db,
       batch.map((agent) => ({ agent, artifact })),
     ),
+  findFullDisks: (db, { batch }) => findFullDisks(db, batch),
   readOfferReferences: (db, { offers }) => readOfferReferences(db, offers),
   storeReports: (db, { batch }) => storeReports(db, new Map(batch.map((uid) => [uid, REPORT]))),
   changeAttempts: (db, { row, batch, now }) => changeAttempts(db, row, batch, { is: "offer_withdrawn" }, now),

@@ -50,8 +50,8 @@ export type OfferFacts = {
   sent: boolean;
   /** The hash of the configuration that the offer carries. */
   config?: string | null;
-  /** Set if the offer adds a reference that the host cannot resolve, and so is never sent. The text explains why. */
-  unresolved?: string | null;
+  /** Set if the offer is never sent. */
+  refusal?: { failureClass: FailureClass; cause: string } | null;
   /** The executor job, if the updater does not install this version. */
   handover?: HandoverFacts | null;
 };

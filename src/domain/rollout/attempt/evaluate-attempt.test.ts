@@ -827,7 +827,8 @@ describe("the data flow check after the health wait has elapsed", () => {
 });
 
 describe("an offer whose host lacks a reference", () => {
-  const offer = { direction: "forward", packagesHash: null, sent: false, unresolved: "no X" } as const;
+  const refusal = { failureClass: "unresolved_reference", cause: "no X" } as const;
+  const offer = { direction: "forward", packagesHash: null, sent: false, refusal } as const;
   const cause = { failureClass: "unresolved_reference", error: "unresolved_reference: no X" };
 
   test.each([

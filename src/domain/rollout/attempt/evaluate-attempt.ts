@@ -37,7 +37,7 @@ export const evaluateAttempt = (at: Evidence): Transition | undefined =>
 
 function evaluateReports(at: Evidence): Transition | undefined {
   if (at.offer?.direction === "take_back") return evaluateRevert(at);
-  if (at.offer?.unresolved != null && !at.offer.sent) return refuseUnresolved(at, at.offer.unresolved);
+  if (at.offer?.refusal != null && !at.offer.sent) return refuseOffer(at, at.offer.refusal);
   const seen =
     at.attempt.phase === "health_wait"
       ? evaluateHealthWait(at)
@@ -255,9 +255,8 @@ function partDone(at: Evidence, part: OfferPart): Transition | undefined {
 /**
  * Fails the attempt. The configuration was never sent, so only a version that was installed before it needs a revert.
  */
-function refuseUnresolved(at: Evidence, cause: string): Transition {
+function refuseOffer(at: Evidence, { failureClass, cause }: { failureClass: FailureClass; cause: string }): Transition {
   const { target, attempt, collector } = at;
-  const failureClass = "unresolved_reference";
   const hasNewVersion = collector?.version === target.toVersion && target.paired !== true;
   if (attempt.part === "config" && hasNewVersion) return refuseSecondPart(at, failureClass, cause);
   return { phase: "failed", close: "failed", failureClass, error: `${failureClass}: ${cause}` };

@@ -80,7 +80,7 @@ export type PlanHost = Downgrades & {
   hasFailed: boolean;
   /** Why the host's last attempt failed. */
   failure?: FailureClass | null;
-  /** The host's last catch-up was not sent, because the host lacks a component or a reference. */
+  /** The host's last catch-up was not sent, because the host lacks a component, a reference or disk space. */
   isUnfit?: boolean;
   /** A catch-up change that was recently refused, and would be again. */
   refused?: RefusedChange | null;
