@@ -19,8 +19,7 @@ export type OfferReferences = Omit<ReferenceFacts, "mayRefuse"> & {
 export async function findFullDisks(db: Db, hosts: readonly string[]): Promise<Set<string>> {
   if (hosts.length === 0) return new Set();
   const { rows } = await db.query<{ host: string }>(
-    `select u.collector_uid as host from reference_reports r
-        cross join lateral (select * from agents where uid = r.updater offset 0) u
+    `select u.collector_uid as host from reference_reports r join agents u on u.uid = r.updater
       where r.report ? 'fullDisk' and u.link = 'linked' and u.connected and u.collector_uid = any($1::uuid[])`,
     [hosts],
   );
@@ -39,7 +38,7 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
         encode(c.applied_config_hash, 'hex') as "fromConfig", encode(o.config_hash, 'hex') as "toConfig",
         (c.applied_config_hash is null and not c.receives_data
           and u.attributes->>'${BRAND.attributes.installMethod}' = 'container') is true as "isNewContainer",
-        r.report, a.step_back is not null as "isStepBack",
+        (select report from reference_reports where updater = u.uid) as report, a.step_back is not null as "isStepBack",
         (select jsonb_build_object('isAnswered', response is not null,
            'ageMs', extract(epoch from clock_timestamp() - requested_at) * 1000) from host_requests where id = o.id) as request
        from unnest((select $1::uuid[])) as asked(id) join offers o using (id) join agents c on c.uid = o.host
@@ -49,8 +48,7 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
                and kind = 'updater' and credential = c.credential and coalesce(collector_uid, c.uid) = c.uid
                and c.applied_config_hash is null) found where connected limit 1) u
          left join attempts a using (fleet, n, host, attempt)
-         left join lateral (select report from reference_reports where updater = u.uid offset 0) r on true
-      where (r.report ? 'fullDisk' or ((select host_references from configs where hash = o.config_hash)
+      where ((select report ? 'fullDisk' from reference_reports where updater = u.uid) or ((select host_references from configs where hash = o.config_hash)
           <@ (select host_references from configs where hash = c.applied_config_hash)) is not true)
         and ${HAS_DIAGNOSTICS}
         -- After a handover, the configuration offer only confirms what the host already runs.
