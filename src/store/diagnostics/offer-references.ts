@@ -68,7 +68,8 @@ export async function markRefused(
   if (refused.length === 0) return;
   const byOffer = Object.fromEntries(refused.map(({ offer, cause, failureClass }) => [offer, { cause, failureClass }]));
   await tx.query(
-    `update offers set unresolved = $2::jsonb -> id::text ->> 'cause', refusal = $2::jsonb -> id::text ->> 'failureClass'
+    `update offers set unresolved = $2::jsonb -> id::text ->> 'cause',
+        has_full_disk = $2::jsonb -> id::text ->> 'failureClass' = 'disk_full'
       where id = any($1::uuid[]) and sent_at is null`,
     [Object.keys(byOffer), jsonb(byOffer)],
   );

@@ -1,3 +1,3 @@
--- The failure class for the refusal in `unresolved`. Null means `unresolved_reference`.
-alter table offers add column refusal text;
+-- True if `unresolved` refuses the offer for a full disk, and not for a reference.
+alter table offers add column has_full_disk boolean;
 create index reference_reports_full_disk on reference_reports (updater) where report ? 'fullDisk';

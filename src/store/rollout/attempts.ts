@@ -135,7 +135,7 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
         u.update_attempt as "updateAttempt", u.package_status as "packageStatus", o.direction as "offerDirection",
         encode(o.packages_hash, 'hex') as "packagesHash", o.sent_at is not null as sent, ${HANDOVER} as handover,
         case when o.unresolved is not null then jsonb_build_object('cause', o.unresolved,
-          'failureClass', coalesce(o.refusal, 'unresolved_reference')) end as refusal
+          'failureClass', case when o.has_full_disk then 'disk_full' else 'unresolved_reference' end) end as refusal
        from unnest((select $3::uuid[])) as asked(host)
          cross join lateral (select * from targets where fleet = $1 and n = $2 and host = asked.host offset 0) t ${ITS_ATTEMPT}
          cross join lateral (select case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end as config) g
