@@ -38,7 +38,8 @@ export const AGENTS = {
     advice: "Wait for it to finish: `myrctl explain agent HOST`.",
   },
   host_request_failed: {
-    cause: "The updater refused a request for logs or a reload, is too old for it, or did not respond.",
+    cause:
+      "The updater refused a request for logs or a reload, is too old for it, or did not respond. Or a restart or resync met a full disk.",
     advice: "Fix the cause that the message names, then repeat the request.",
   },
   command_unanswered: {

@@ -172,7 +172,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
       imageCollectorVersion: plan?.imageVersion,
       connect: (client) => flow.attach((it) => diagnostics.attach(connect, it), client),
       publish: createStatusPublisher(settings.stateDir, log),
-      atRest: tidyMemory,
+      atRest: () => void mending.rememberUid().then(tidyMemory),
     });
     const seeds = plan !== undefined && settings.container?.versionSource !== "image";
     const seeded = seeds ? updater.startAndSeed(async () => await seed(parts, plan, mustStart, signal)) : undefined;

@@ -25,6 +25,7 @@ import { createRejectionSource } from "./data-flow/rejection-source.ts";
 import { createCounterReader, createMetricsSource, type MetricsSourceDeps } from "./data-flow/metrics-source.ts";
 import { COMPLAINT_PATTERN } from "../domain/data-flow/complaint-log.ts";
 import { ComplaintSource } from "./data-flow/complaint-source.ts";
+import type { ExporterFlow } from "../domain/data-flow/summary.ts";
 import { FlowReporting } from "./data-flow/report-flow.ts";
 import type { HostPorts } from "./host-ports.ts";
 import { readForeignFile, type Files } from "./disk/files.ts";
@@ -50,7 +51,7 @@ import { credentialProblems, readTls, readToken } from "./setup/credentials.ts";
 import { logOutput } from "../files/log-output.ts";
 import type { Queue } from "../domain/sampling/reload.ts";
 import { CountSource } from "./data-flow/count-source.ts";
-import { DiskRoom, isOnFullDisk } from "./queues/disk-room.ts";
+import { DiskRoom } from "./queues/disk-room.ts";
 import { EmptiedFilesRepair } from "./recovery/repair-emptied-files.ts";
 import { RestartGuard, type GuardDeps } from "./queues/restart-guard.ts";
 import { settingAt } from "../domain/collector/config.ts";
@@ -77,11 +78,14 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
   const onStop = async (): Promise<void> => await guard?.prepareStop();
   const service = ports.service(createService(settings, { log, perform: ports.perform, onStop }, hooks));
   const rootKeeper = keeperOf(settings, log);
-  const mending = mendingOf(settings, service, folder);
   const { update, supervisor, installDir, binary, runDir } = settings;
   const layout = new Layout({ installDir, binary, activation: update.activation }, files);
   const launch = async (): Promise<CollectorLaunch> =>
     await readLaunch({ command: supervisor.command, ...(await service.account()) }, { clock: systemClock, log });
+  const readExporters = async (): Promise<readonly ExporterFlow[] | undefined> => (await readCounters())?.exporters;
+  const [{ storageDir }, isContainer] = [supervisor, settings.container !== undefined];
+  const room = new DiskRoom({ storageDir, isContainer, launch, readExporters, clock: systemClock, log });
+  const mending = mendingOf(settings, { service, folder, room });
   const host: HostDeps = {
     files,
     clock: systemClock,
@@ -90,7 +94,7 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
     service,
     prepareStart: () => prepareAhead(settings, files, log),
     journal: createJournal(folder),
-    handover: createConfigHandover({ state: folder, storageDir: supervisor.storageDir, launch, clock: systemClock }),
+    handover: createConfigHandover({ state: folder, storageDir, launch, clock: systemClock }),
     download: downloader(settings, files, log),
     verifySignature: signatureRule({ ...update, distribution: settings.distribution }, rootKeeper),
     health: healthOf(settings, { service, mending, launch }),
@@ -115,11 +119,9 @@ export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPort
   };
   const metrics = metricsOf(settings, host, launch);
   const readCounters = createCounterReader(metrics);
-  const queues: UpdaterParts["queues"] = async () => (await readCounters())?.exporters;
-  const room = new DiskRoom({ storageDir: supervisor.storageDir, launch, clock: systemClock, log });
   const guard = guardOf(settings, { host, folder, launch, room, readCounters });
   const flow = flowOf(settings, host, metrics, guard);
-  return { host, folder, mending, rootKeeper, launch, queues, guard, room, flow };
+  return { host, folder, mending, rootKeeper, launch, queues: readExporters, guard, room, flow };
 }
 
 function guardOf(
@@ -246,7 +248,10 @@ export const childLogOf = ({ stateDir }: UpdaterSettings): string => join(stateD
 const collectorsOf = ({ installDir, binary, container, runDir }: UpdaterSettings) =>
   isManagedCollector(installDir, binary, container?.imageDir, runDir);
 
-function mendingOf(settings: UpdaterSettings, service: ServiceManager, folder: StateFolder): StartupRepair {
+function mendingOf(
+  settings: UpdaterSettings,
+  { service, folder, room }: Pick<HostDeps, "service"> & Pick<UpdaterParts, "folder" | "room">,
+): StartupRepair {
   const [{ storageDir }, isCollector] = [settings.supervisor, collectorsOf(settings)];
   return createStartupRepair({
     ...folder,
@@ -256,7 +261,8 @@ function mendingOf(settings: UpdaterSettings, service: ServiceManager, folder: S
       folder,
       storageDir,
       effectiveConfig: effectiveConfigOf(settings),
-      hasRoom: () => !isOnFullDisk(storageDir),
+      hasRoom: () => room.findFullDisk([])?.blocks !== "rollbacks",
+      makeRoom: () => room.release(),
       hasCollector: async () => (await listProcesses()).some(isCollector),
     }),
     clock: systemClock,

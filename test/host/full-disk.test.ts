@@ -29,10 +29,11 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     const { expect } = test;
     const { host, fleet } = await enrolledHost(test, "no-room", { prepare });
     await fleet.rollOut({ config: collectorConfig({ batch: { timeout: "1s" } }) });
-    const [{ uid }, pid] = [await host.collector(), await collectorPid(host)];
+    const [{ uid, remoteConfig: earlier }, pid] = [await host.collector(), await collectorPid(host)];
     await fill(host);
     await reportsFull(host);
-    await expect(operator("myrctl reload no-room --reason test")).rejects.toThrow(FOLDER);
+    for (const command of ["reload no-room", `agents resync ${uid}`])
+      await expect(operator(`myrctl ${command} --reason test`)).rejects.toThrow(FOLDER);
 
     const { rollout, target } = await fleet.rollOut({ config: collectorConfig({ batch: {} }) });
     expect(target?.attempts).toMatchObject([{ phase: "failed", failureClass: "disk_full" }]);
@@ -41,15 +42,28 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     await operator(`myrctl retry no-room/${rollout.n} --reason test`);
     await settled(host, FIRST);
 
+    // On ext4, root can fill a disk so far that releasing the reserve gives the supervisor no room.
+    await fill(host);
+    await host.run(`rm -f ${FOLDER}/myriarch-reserve`);
+    await fill(host);
+    await reportsFull(host);
+    const updated = await collectorPid(host);
+    const { target: kept } = await fleet.control(rollout, "rollback");
+    expect(kept?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "disk_full" });
+    expect(await collectorPid(host)).toBe(updated);
+    await free(host);
+    await operator(`myrctl rollback no-room/${rollout.n} --reason test`);
+    await host.collector(({ phase, remoteConfig }) => phase === null && remoteConfig.hash === earlier.hash);
+
     // The supervisor leaves this state if another program takes the room of the files that it has truncated.
-    await until("the updater knows the UID", () => host.run("cat /var/lib/myriarch-updater/collector.json || true"));
     await host.run(`systemctl stop myriarch-updater; truncate -s 0 ${FOLDER}/{effective,persistent_state}.yaml`);
+    await host.run(`rm -f ${FOLDER}/myriarch-reserve`);
     await fill(host);
     await host.run(`kill -9 ${await collectorPid(host)}`);
     await host.run("systemctl start myriarch-updater");
     await host.collector(({ health }) => !health.ok);
     await free(host);
-    expect(await settled(host, FIRST)).toMatchObject({ uid });
+    expect(await host.collector(({ connected, health }) => connected && health.ok)).toMatchObject({ uid });
     await host.deliverLog();
   });
 
@@ -61,7 +75,7 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     const refuses = async () =>
       /^otelcol_exporter_enqueue_failed_log_records\S* [1-9]/m.test(await host.run("curl -s 127.0.0.1:8888/metrics"));
     await changes["configuration change"]();
-    await expect.poll(reserved, PATIENT).toBe(RESERVE_BYTES);
+    await expect.poll(reserved, PATIENT).toBe(RESERVE_BYTES.queue);
 
     await setBackend(host, "down");
     const senders = startSenders(test, host, 20);
@@ -69,11 +83,14 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
       const { current } = await api<Schemas["AgentFlow"]>(`/agents/${uid}/flow`);
       return current?.rates.exporters.some((it) => it.signal === "logs" && it.queueSize > 50_000);
     });
+    // Two earlier restarts would leave this much, so the disk stays full after the next one.
+    await fill(host);
+    await host.run(`truncate -s 8M ${FOLDER}/storage/myriarch-reserve`);
     await fill(host);
     await until("the queue refuses data", refuses);
     await reportsFull(host);
     await changes.rollback();
-    expect(await reserved()).toBeLessThan(RESERVE_BYTES);
+    expect(await reserved()).toBe(RESERVE_BYTES.queue / 8);
     const loss = async () => (await api<{ queueLoss?: object }>(`/agents/${uid}`)).queueLoss;
     await expect.poll(loss, PATIENT).toMatchObject({ isCertain: false });
 
@@ -81,6 +98,6 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     const sent = await senders.stop();
     await setBackend(host, "up");
     await expect.poll(() => tally(host, sent).lost, PATIENT).toMatchObject({ once: 0, file: 0 });
-    await expect.poll(reserved, PATIENT).toBe(RESERVE_BYTES);
+    await expect.poll(reserved, PATIENT).toBe(RESERVE_BYTES.queue);
   });
 });

@@ -2,8 +2,11 @@
 import { beforeEach, expect, test } from "vitest";
 import { showStall } from "../../src/api/views/show-stall.ts";
 import { BRAND } from "../../src/domain/brand.ts";
+import type { FullDisk } from "../../src/domain/diagnostics/wire.ts";
 import { storeReports } from "../../src/store/diagnostics/references.ts";
 import { retryResolved } from "../../src/store/diagnostics/retry-resolved.ts";
+import { readTroubledHosts } from "../../src/store/problems/troubled-hosts.ts";
+import { symptomsOf } from "../../src/domain/problems/symptoms.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { countUntouched } from "../../src/store/views/untouched-hosts.ts";
 import { useDatabase, type Database } from "./support/database.ts";
@@ -93,10 +96,15 @@ test("a version change is explained as waiting for the host, not the server, whi
   expect(stall).toMatchObject({ waitsFor: "host", isReasonPlain: false, reason: expect.stringContaining("h1") });
 });
 
-const reportFullDisk = ({ updaterUid }: Host) =>
+const reportFullDisk = ({ updaterUid }: Host, blocks: FullDisk["blocks"] = "changes") =>
   storeReports(
     database.pool,
-    new Map([[updaterUid, { variables: [], afterReload: [], readableFiles: [], missingFiles: [], fullDisk: "/a" }]]),
+    new Map([
+      [
+        updaterUid,
+        { variables: [], afterReload: [], readableFiles: [], missingFiles: [], fullDisk: { folder: "/a", blocks } },
+      ],
+    ]),
   );
 const requests = async () => (await database.pool.query("select request from host_requests")).rows;
 const failures = async () =>
@@ -131,6 +139,40 @@ test("a rollback asks a host with a full disk to make room, and is then sent", a
   await sweep();
   expect(await requests()).toEqual([{ request: { kind: "check", files: [], makeRoom: true } }]);
   expect([first.config?.batch, await failures()]).toEqual([100, []]);
+});
+
+test.each([{ batch: 102 }, { version: "0.161.0" }])(
+  "a rollback of %j that cannot work leaves the host alone, and can be repeated",
+  async (change) => {
+    await world.commit({});
+    await world.commit(change);
+    await sweep();
+    const state = () => ({ batch: first.config?.batch, version: first.version });
+    await reportFullDisk(first, "rollbacks");
+    await accept("rollback");
+    await sweep();
+    expect(state()).toMatchObject(change);
+    expect(await failures()).toEqual([{ host: first.uid, failure_class: "disk_full" }]);
+    await report(first);
+    await accept("rollback");
+    await sweep();
+    expect(state()).toEqual({ batch: 100, version: "0.160.0" });
+  },
+);
+
+test("a full disk is listed instead of the offline collector that it has caused", async () => {
+  await world.commit({});
+  const kinds = async () => {
+    const now = world.clock.tick();
+    const hosts = await readTroubledHosts(database.pool, null, now);
+    return hosts.flatMap((it) => symptomsOf(it, now.getTime())).map(({ host, kind }) => [host.uid, kind]);
+  };
+  await reportFullDisk(first, "rollbacks");
+  expect(await kinds()).toEqual([[first.uid, "host_disk_full"]]);
+  await database.pool.query("update agents set connected = false where uid = $1", [first.uid]);
+  expect(await kinds()).toEqual([[first.uid, "host_disk_full"]]);
+  await database.pool.query("update agents set connected = false where uid = $1", [first.updaterUid]);
+  expect(await kinds()).toEqual([[first.uid, "host_offline"]]);
 });
 
 test("a new host with a full disk delays no other host", async () => {

@@ -48,6 +48,9 @@ export function queueState(it: Queue): "idle" | "flowing" | "behind" | "stalled"
 /** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
 export const hasQueuedData = (it: Queue): boolean => isStalled(it) || exceedsInFlight(it);
 
+/** For a single reading, which does not show whether the queue moves. */
+export const waitsForBackend = (it: Size): boolean => !isEmpty(it) && it.isBatching !== true;
+
 /** In a queue that counts bytes, a single request that waits for its batch has a large size. */
 const mayBeOneRequest = (it: Size): boolean =>
   it.queueSize <= (it.isBatching === true ? Math.max(1, NOTABLE_FILL * it.queueCapacity) : 1);

@@ -20,7 +20,7 @@ describe("the references of a configuration", () => {
 
 describe("the reference check", () => {
   const report = { variables: ["A"], afterReload: ["B"], readableFiles: ["/a"], missingFiles: ["/b"] };
-  const full = { ...report, fullDisk: "/a" };
+  const full = (blocks: "nothing" | "changes" | "rollbacks") => ({ ...report, fullDisk: { folder: "/a", blocks } });
   const [answered, silent] = [
     { ageMs: 1, isAnswered: true },
     { ageMs: 800, isAnswered: false },
@@ -37,19 +37,21 @@ describe("the reference check", () => {
     ["env:C", { request: silent }, "wait"],
     ["env:C", { request: silent, isNewContainer: true }, "refuse"],
     ["env:C", { request: silent, isNewContainer: true, report: null }, "send"],
-    ["env:A", { report: full }, "ask"],
-    ["env:A", { report: full, request: answered }, "refuse"],
-    ["env:A", { report: full, request: { ageMs: 10_000, isAnswered: false } }, "refuse"],
-    ["env:C", { mayRefuse: false }, "send"],
-    ["env:C", { mayRefuse: false, report: full }, "ask"],
-    ["env:C", { mayRefuse: false, report: full, request: answered }, "send"],
-    ["env:C", { mayRefuse: false, report: full, request: { ageMs: 3_000, isAnswered: false } }, "send"],
+    ["env:A", { report: full("nothing") }, "ask"],
+    ["env:A", { report: full("nothing"), request: answered }, "send"],
+    ["env:A", { report: full("changes"), request: answered }, "refuse"],
+    ["env:A", { report: full("rollbacks"), request: { ageMs: 10_000, isAnswered: false } }, "refuse"],
+    ["env:C", { purpose: "rollback" }, "send"],
+    ["env:C", { purpose: "rollback", report: full("rollbacks") }, "ask"],
+    ["env:C", { purpose: "rollback", report: full("changes"), request: answered }, "send"],
+    ["env:C", { purpose: "rollback", report: full("rollbacks"), request: answered }, "refuse"],
+    ["env:C", { purpose: "revert", report: full("rollbacks"), request: answered }, "send"],
   ])("for %s with the facts %j, decides to %s", (reference, facts, expected) => {
     const usual = {
       added: [reference],
       restarts: false,
       isNewContainer: false,
-      mayRefuse: true,
+      purpose: "change" as const,
       report,
       request: null,
     };

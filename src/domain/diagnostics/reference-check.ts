@@ -3,15 +3,23 @@ import type { FailureClass } from "../brand.ts";
 import { printableName } from "../explain/describe-headline.ts";
 import type { Intent } from "../rollout/blockers.ts";
 import { asWritten, filesOf, stateOf, unresolvedOf, type AddedReferences, type ReferenceState } from "./references.ts";
-import type { ReferenceReport } from "./wire.ts";
+import type { FullDisk, ReferenceReport } from "./wire.ts";
 
-/** Reverts and rollbacks are never refused. */
-export const isChecked = (direction: string, intent: Intent): boolean =>
-  direction === "forward" && intent !== "revert" && intent !== "rollback";
+/** A `rollback` is refused only if it cannot work. Nothing stops the `revert` of a host's failed update. */
+export type Purpose = "change" | "rollback" | "revert";
+
+export function purposeOf({ direction, intent }: { direction: string; intent: Intent }): Purpose {
+  if (direction === "take_back") return "revert";
+  return direction === "forward" && intent !== "revert" && intent !== "rollback" ? "change" : "rollback";
+}
+
+export const isBlockedBy = (disk: FullDisk | null | undefined, purpose: Purpose): disk is FullDisk =>
+  disk?.blocks === "rollbacks" ? purpose !== "revert" : disk?.blocks === "changes" && purpose === "change";
+
+export const fullDiskText = ({ folder }: FullDisk): string => `the disk of ${printableName(folder)} is full`;
 
 export type ReferenceFacts = AddedReferences & {
-  /** Otherwise, the check only lets the updater make room on a full disk. */
-  mayRefuse: boolean;
+  purpose: Purpose;
   /** True for a container that serves nothing until it has its first configuration. */
   isNewContainer: boolean;
   /** The updater's latest report, which includes its answer. */
@@ -27,7 +35,6 @@ export type ReferenceDecision =
 
 const ANSWER_MS = 10_000;
 const NEW_CONTAINER_ANSWER_MS = 750;
-const ROLLBACK_ANSWER_MS = 3_000;
 const MAX_NAMED = 10;
 const NOTES: Partial<Record<ReferenceState, string>> = {
   needs_reload: " (set, but not reloaded)",
@@ -36,18 +43,17 @@ const NOTES: Partial<Record<ReferenceState, string>> = {
 };
 
 export function decideReferences(facts: ReferenceFacts): ReferenceDecision {
-  const { added, report, request, mayRefuse } = facts;
+  const { added, report, request, purpose } = facts;
   // A file can disappear at any time, but the environment of a process stays.
   const isResolved = filesOf(added).length === 0 && added.every((it) => stateOf(it, report) === "resolved");
-  if (report?.fullDisk === undefined && (isResolved || !mayRefuse)) return { do: "send" };
-  const limitMs = facts.isNewContainer ? NEW_CONTAINER_ANSWER_MS : mayRefuse ? ANSWER_MS : ROLLBACK_ANSWER_MS;
+  if (report?.fullDisk === undefined && (isResolved || purpose !== "change")) return { do: "send" };
+  const limitMs = facts.isNewContainer ? NEW_CONTAINER_ANSWER_MS : ANSWER_MS;
   if (request === null) return { do: "ask", forMs: limitMs };
   if (!request.isAnswered && request.ageMs < limitMs) return { do: "wait", forMs: limitMs - request.ageMs };
-  if (!mayRefuse) return { do: "send" };
-  if (report?.fullDisk !== undefined) {
-    const cause = `the disk of ${printableName(report.fullDisk)} is full, so the change was not sent`;
-    return { do: "refuse", failureClass: "disk_full", cause };
-  }
+  const disk = report?.fullDisk;
+  if (isBlockedBy(disk, purpose))
+    return { do: "refuse", failureClass: "disk_full", cause: `${fullDiskText(disk)}, so the ${purpose} was not sent` };
+  if (purpose !== "change") return { do: "send" };
   const names = unresolvedOf(facts, report).map((it) => asWritten(it) + (NOTES[stateOf(it, report)] ?? ""));
   if (names.length === 0) return { do: "send" };
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";

@@ -20,6 +20,13 @@ export type LogSource = (typeof LOG_SOURCES)[number];
 const names = (max: number) => z.array(z.string().max(LIMITS.nameChars)).max(max);
 const text = z.string().max(LIMITS.lineChars);
 
+/** The supervisor's folder or that of a queue. A disk that blocks rollbacks also blocks changes. */
+const fullDisk = z.object({
+  folder: z.string().max(4 * LIMITS.nameChars),
+  blocks: z.enum(["nothing", "changes", "rollbacks"]),
+});
+export type FullDisk = z.output<typeof fullDisk>;
+
 const referenceReport = z.object({
   /** The variable names in the collector's environment. Null if unknown. */
   variables: names(LIMITS.variables).nullable(),
@@ -33,8 +40,7 @@ const referenceReport = z.object({
   unreadableFiles: names(LIMITS.files).optional(),
   /** The references in the configuration that the collector runs. The server never has an adopted one. */
   used: names(LIMITS.used).optional(),
-  /** The supervisor's folder or that of a queue, if its disk has no room for a restart. */
-  fullDisk: z.string().max(LIMITS.nameChars).optional(),
+  fullDisk: fullDisk.optional(),
 });
 export type ReferenceReport = z.output<typeof referenceReport>;
 
@@ -43,7 +49,7 @@ export const sampleSeconds = z.int().min(SAMPLE_LIMITS.seconds.least).max(SAMPLE
 export const samplePublicKey = z.string().regex(/^MCowBQYDK2VuAyEA[A-Za-z0-9+/]{43}=$/, "must be an X25519 public key");
 
 const request = z.discriminatedUnion("kind", [
-  /** With `makeRoom`, a restart follows even if a disk is full. */
+  /** With `makeRoom`, the updater first releases its reserves on full disks. */
   z.object({ kind: z.literal("check"), files: names(LIMITS.files), makeRoom: z.boolean().optional() }),
   z.object({
     kind: z.literal("logs"),

@@ -59,6 +59,7 @@ const ROWS: Record<SymptomKind, Row> = {
     "start the machine or restore its connection; if it is gone for good, delete the host",
     OFFLINE,
   ],
+  host_disk_full: ["warning", "has|have a full disk", "free some space, because changes and restarts need it"],
   component_complains: ["warning", "logs|log errors", "correct what the component reports"],
   render_failed: [
     "error",
@@ -137,7 +138,7 @@ function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Pr
         cause?.remedy ?? todo ?? remedy,
         isInLog
           ? `myrctl logs ${host.uid}`
-          : trouble || kind === "host_offline"
+          : trouble || kind === "host_offline" || kind === "host_disk_full"
             ? null
             : `myrctl explain agent ${host.uid}`,
       ),

@@ -17,6 +17,7 @@ export const SYMPTOM_KINDS = [
   "host_refused",
   "host_silent",
   "host_offline",
+  "host_disk_full",
   "component_complains",
   "render_failed",
   "update_failed",

@@ -5,6 +5,8 @@ import { causeOfError } from "../data-flow/describe/error-causes.ts";
 import type { Part } from "../flow-graph/structure.ts";
 import { FLOW_TIMING } from "../data-flow/summary.ts";
 import { LINGERS_MS, type Trouble } from "../data-flow/troubles.ts";
+import { fullDiskText, isBlockedBy } from "../diagnostics/reference-check.ts";
+import type { FullDisk } from "../diagnostics/wire.ts";
 import { isTargetCode, textOfCode } from "../explain/explain-advice.ts";
 import { refusalText, type Refusal } from "../explain/explain-outage.ts";
 import type { Host, SymptomKind } from "./problem.ts";
@@ -36,6 +38,7 @@ export type HostFacts = Host & {
   leftCode: string | null;
   leftNote: string;
   drift: string[] | null;
+  fullDisk?: FullDisk | null;
 };
 
 /** Symptoms of one `kind` and `cause` are one problem. `note` is the host's own detail. */
@@ -53,10 +56,19 @@ export type Symptom = {
 };
 
 export function symptomsOf(host: HostFacts, nowMs: number): Symptom[] {
-  if (host.offlineMs === null) return [...ofCollector(host, nowMs), ...ofDesiredState(host)];
+  const disk = ofDisk(host);
+  if (host.offlineMs === null) return [...ofCollector(host, nowMs), ...disk, ...ofDesiredState(host)];
   const at = { host, cause: host.refusal ?? "", sinceMs: host.offlineMs };
   if (host.refusal !== null) return [{ ...at, kind: "host_refused", note: refusalText(host.refusal, null) }];
+  // The updater is connected, and the supervisor cannot start.
+  if (host.fullDisk?.blocks === "rollbacks") return disk;
   return host.isStarting && nowMs - host.offlineMs < FLOW_TIMING.restEveryMs ? [] : [{ ...at, kind: "host_offline" }];
+}
+
+function ofDisk(host: HostFacts): Symptom[] {
+  if (host.fullDisk == null) return [];
+  const note = fullDiskText(host.fullDisk) + (host.offlineMs === null ? "" : ", and the collector is offline");
+  return [{ host, kind: "host_disk_full", cause: host.fleet ?? "", sinceMs: null, note }];
 }
 
 /** A receiver may poll its files rarely. */
@@ -128,8 +140,9 @@ function ofDesiredState(host: HostFacts): Symptom[] {
   ];
   if (host.isUnassigned) return as("host_unassigned", "");
   if (renderError !== null) return as("render_failed", renderError);
-  // A blocked fleet has an entry of its own.
-  if (leftCode !== "held" && failure !== null) return as("update_failed", failure);
+  // A blocked fleet has an entry of its own, and so has a full disk, which would make a retry fail.
+  if (leftCode !== "held" && failure !== null)
+    return isBlockedBy(host.fullDisk, "change") ? [] : as("update_failed", failure);
   if (leftCode !== "held" && isTargetCode(leftCode) && textOfCode(leftCode, leftNote).todo !== null)
     return as("update_skipped", textOfCode(leftCode, leftNote).says, leftCode);
   return drift?.length ? as("host_drifted", `differs in ${drift.slice(0, 3).join(", ")}`) : [];

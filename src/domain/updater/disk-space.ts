@@ -1,14 +1,16 @@
 /** How much room a restart needs on the disks of the supervisor and of the collector's queues. */
-export type DiskSpace = { freeBytes: number; totalBytes: number };
+export type DiskSpace = { freeBytes: number; totalBytes: number; isInMemory: boolean };
 
-const ROOM_BYTES = 16 * 1024 ** 2;
-/** A small volume, such as a pod's, never has that much room. */
-const ROOM_SHARE = 0.05;
-export const RESERVE_BYTES = 2 * ROOM_BYTES;
+const MIB = 1024 ** 2;
+export const RESERVE_BYTES = { queue: 32 * MIB, supervisor: 4 * MIB } as const;
+/** A small volume, such as a pod's, never has much room. Some file systems report no size, and are never full. */
+const hasLessThan = (bytes: number, { freeBytes, totalBytes }: DiskSpace): boolean =>
+  freeBytes < Math.min(bytes, 0.05 * totalBytes);
 
-/** Some file systems report no size, and are never full. */
-export const isDiskFull = ({ freeBytes, totalBytes }: DiskSpace): boolean =>
-  freeBytes < Math.min(ROOM_BYTES, ROOM_SHARE * totalBytes);
+export const isDiskFull = (space: DiskSpace): boolean => hasLessThan(16 * MIB, space);
+/** The supervisor would truncate its files, and fail to write them again. */
+export const isDiskExhausted = (space: DiskSpace): boolean => hasLessThan(MIB / 4, space);
 
-/** The reserve must not be what fills a disk. */
-export const hasRoomForReserve = ({ freeBytes }: DiskSpace): boolean => freeBytes >= 4 * RESERVE_BYTES;
+/** The reserve must not be what fills a disk, or count toward a container's memory limit. */
+export const hasRoomForReserve = ({ freeBytes, isInMemory }: DiskSpace, bytes: number, isContainer: boolean): boolean =>
+  freeBytes >= 4 * bytes && !(isInMemory && isContainer);

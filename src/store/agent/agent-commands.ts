@@ -6,6 +6,8 @@ import type { AgentKind } from "../../domain/agents/classify.ts";
 import { agentKind } from "./agent-kind.ts";
 import { resyncConfig, type ResyncFacts } from "../../domain/agents/resync.ts";
 import { CHANNELS } from "../../domain/channels.ts";
+import type { FullDisk } from "../../domain/diagnostics/wire.ts";
+import { fullDiskOf } from "../diagnostics/full-disks.ts";
 import { notify, type Db } from "../database.ts";
 import { readHostBlockers } from "./host-blockers.ts";
 import { isAwaitingRestoreCheck } from "../restore-check/outage.ts";
@@ -22,6 +24,7 @@ export type CommandTarget = {
   /** The phase of the host's current attempt, or null. */
   phase: string | null;
   offer: string | null;
+  fullDisk: FullDisk | null;
   /** The components that the collector lacks for the configuration that a resync would send. */
   missing: string[] | null;
 };
@@ -52,6 +55,7 @@ async function readResync(db: Db, uid: string, now: Date): Promise<Resync> {
 export async function lockCommandTarget(tx: Db, uid: string, now = new Date()): Promise<CommandTarget | undefined> {
   const { rows } = await tx.query<Omit<CommandTarget, "missing">>(
     `select a.uid, a.host_name as "hostName", ${agentKind("a")} as kind, a.connected, a.capabilities,
+        ${fullDiskOf("a.uid")} as "fullDisk",
         (select p.phase from attempts p where p.host = h.host and p.finished_at is null and p.phase <> 'pending' limit 1) as phase,
         (select o.kind from offers o where o.host = h.host and o.closed_at is null limit 1) as offer
        from agents a

@@ -7,24 +7,13 @@ import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { HAS_DIAGNOSTICS, readAdded, type ConfigChange } from "./references.ts";
 
-export type OfferReferences = Omit<ReferenceFacts, "mayRefuse"> & {
+export type OfferReferences = Omit<ReferenceFacts, "purpose"> & {
   offer: string;
   host: string;
   recipient: string;
   updater: string;
   isStepBack: boolean;
 };
-
-/** Those of these collectors whose updater has last reported a full disk. */
-export async function findFullDisks(db: Db, hosts: readonly string[]): Promise<Set<string>> {
-  if (hosts.length === 0) return new Set();
-  const { rows } = await db.query<{ host: string }>(
-    `select u.collector_uid as host from reference_reports r join agents u on u.uid = r.updater
-      where r.report ? 'fullDisk' and u.link = 'linked' and u.connected and u.collector_uid = any($1::uuid[])`,
-    [hosts],
-  );
-  return new Set(rows.map(({ host }) => host));
-}
 
 /**
  * Returns only offers that may add a reference or meet a full disk, if a connected updater can check that. A new host's

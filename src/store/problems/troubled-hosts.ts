@@ -10,6 +10,7 @@ import { withinLimit } from "../auth/fleet-limit.ts";
 import { REFUSAL } from "../auth/refusal.ts";
 import { isNotDelivering } from "../data-flow/flow-reports.ts";
 import type { Db } from "../database.ts";
+import { fullDiskOf } from "../diagnostics/full-disks.ts";
 import { isNotReceiving } from "../delivery/host-silence.ts";
 import { msOf } from "../epoch-ms.ts";
 import { APPLIED } from "../flow-graph/graph-hosts.ts";
@@ -47,12 +48,12 @@ export async function readTroubledHosts(
         case when ${isNotReceiving("h")} then ${msOf("h.received_at")} end as "silentMs",
         case when ${isNotDelivering("h")} then jsonb_build_object('sinceMs', ${msOf("h.stalled_since")}, 'atMs', ${msOf("h.stalled_at")}) end as stall,
         ${msOf("h.at")} as "reportMs", h.troubles, w.render_error as "renderError", w.left_code as "leftCode",
-        coalesce(w.left_note, '') as "leftNote", a.drift,
+        coalesce(w.left_note, '') as "leftNote", a.drift, ${fullDiskOf("a.uid")} as "fullDisk",
         case when a.connected and ${IS_SETTLED} and ${NOT_AS_WANTED} then (select case when phase in ('failed', 'rolled_back') then error end
           from attempts where host = a.uid and (fleet = w.fleet) is true order by finished_at desc nulls first limit 1) end as failure
        from ${HOSTS} and ($3::uuid[] is null or a.uid = any($3)) offset 0) x
       where "isUnassigned" or cardinality(drift) > 0
-         or num_nonnulls("offlineMs", unhealthy, "unresponsiveMs", "silentMs", stall, troubles, restarts, "renderError", nullif("leftCode", 'held'), failure) > 0
+         or num_nonnulls("offlineMs", unhealthy, "unresponsiveMs", "silentMs", stall, troubles, restarts, "renderError", nullif("leftCode", 'held'), failure, "fullDisk") > 0
       order by "hostName", uid`,
     [visible, new Date(now.getTime() - STARTING_MS), only],
   );

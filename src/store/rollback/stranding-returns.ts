@@ -4,14 +4,13 @@ import type { Db } from "../database.ts";
 import { findQueueSenders } from "../data-flow/abandoned-queues.ts";
 import { readFlowChanges } from "../data-flow/flow-changes.ts";
 import { findCongested } from "../data-flow/stranded-queues.ts";
-import { findFullDisks } from "../diagnostics/offer-references.ts";
+import { findFullDisks } from "../diagnostics/full-disks.ts";
 import type { Returns } from "./read-returns.ts";
 
 /** Parsing is slow, and a preview must be quick. */
 const MAX_PAIRS = 10;
 const DROPS_LINES = "the restart could drop or repeat log lines that wait for room in a queue on disk";
-const FULL_DISK =
-  "the disk is full, so the restart could drop queued data, or leave no collector running until you free space";
+const FULL_DISK = "a disk is full, so the rollback may fail or drop queued data; free some space first";
 
 /** By host, a sentence about the exporters. Only the most common pairs of configurations are read. */
 export async function strandingReturns(db: Db, { returns, configs }: Returns): Promise<Map<string, string>> {
@@ -42,6 +41,6 @@ export async function strandingReturns(db: Db, { returns, configs }: Returns): P
     warnings.set(uid, [warnings.get(uid) ?? [], text].flat().join("; "));
   const uids = returns.map((it) => it.uid);
   for (const uid of await findCongested(db, uids)) warn(uid, DROPS_LINES);
-  for (const uid of await findFullDisks(db, uids)) warn(uid, FULL_DISK);
+  for (const [uid, { blocks }] of await findFullDisks(db, uids)) if (blocks !== "nothing") warn(uid, FULL_DISK);
   return warnings;
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { withListener, type Handlers } from "../connection-listener.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { explaining, redactableSince, withinLimit } from "../../domain/diagnostics/log-lines.ts";
+import { fullDiskText, isBlockedBy } from "../../domain/diagnostics/reference-check.ts";
 import { filesOf, referencesOf } from "../../domain/diagnostics/references.ts";
 import {
   LIMITS,
@@ -37,8 +38,12 @@ export type DiagnosticsDeps = HostAccess &
   };
 
 const POLL_SECONDS = 5;
-const MISSING_FILES_MS = 60_000;
+const RECHECK_MS = 60_000;
 const MAX_WAITING = 8;
+
+/** A missing file can appear, and a queue on a full disk can drain. */
+const canChangeUnseen = ({ missingFiles, fullDisk }: ReferenceReport): boolean =>
+  missingFiles.length > 0 || fullDisk !== undefined;
 
 export class Diagnostics {
   private readonly deps: DiagnosticsDeps;
@@ -118,14 +123,14 @@ export class Diagnostics {
     const run = this.deps.host.health.deps.collector?.latest?.().run;
     return (
       run !== undefined &&
-      this.sent?.stamp === `${run.supervisorPid} ${run.configStamp}` &&
-      this.sent.report.missingFiles.length === 0 &&
-      this.sent.report.fullDisk === this.fullDisk()
+      this.sent?.stamp === this.stampOf(run.supervisorPid, run.configStamp) &&
+      !canChangeUnseen(this.sent.report)
     );
   }
 
-  private fullDisk(): string | undefined {
-    return this.deps.room.fullFolder()?.slice(0, LIMITS.nameChars);
+  private stampOf(supervisorPid: number | undefined, configStamp: string | undefined): string {
+    const disk = this.deps.room.findFullDisk();
+    return `${supervisorPid} ${configStamp} ${disk?.folder} ${disk?.blocks}`;
   }
 
   private async reportChanges(isForced = false): Promise<void> {
@@ -133,11 +138,10 @@ export class Diagnostics {
     if (!this.isAccepted) return;
     await this.inTurn(async () => {
       const supervisorPid = (await health.deps.collector?.())?.runs.run?.supervisorPid;
-      const stamp = `${supervisorPid} ${stampOf(preflight.effectiveConfig ?? "")}`;
-      const last = isForced || this.sent?.report.fullDisk !== this.fullDisk() ? undefined : this.sent;
+      const stamp = this.stampOf(supervisorPid, stampOf(preflight.effectiveConfig ?? ""));
+      const last = isForced ? undefined : this.sent;
       const atMs = clock.monotonicMs();
-      if (last?.stamp === stamp && (last.report.missingFiles.length === 0 || atMs < last.atMs + MISSING_FILES_MS))
-        return;
+      if (last?.stamp === stamp && (!canChangeUnseen(last.report) || atMs < last.atMs + RECHECK_MS)) return;
       const report = await this.report();
       this.sent = { stamp, report, atMs };
       if (JSON.stringify(report) !== JSON.stringify(last?.report))
@@ -146,9 +150,9 @@ export class Diagnostics {
   }
 
   private async report(): Promise<ReferenceReport> {
-    const [references, fullDisk] = [await this.references(), this.fullDisk()];
-    if (fullDisk !== undefined && fullDisk !== this.sent?.report.fullDisk)
-      this.deps.host.log.warn({ folder: fullDisk }, "a disk is full; changes fail until it has room");
+    const [references, fullDisk] = [await this.references(), await this.deps.room.readFullDisk()];
+    if (fullDisk !== undefined && fullDisk.folder !== this.sent?.report.fullDisk?.folder)
+      this.deps.host.log.warn(fullDisk, "a disk is full");
     return { ...references, ...(fullDisk !== undefined && { fullDisk }) };
   }
 
@@ -196,7 +200,8 @@ export class Diagnostics {
       if (request.kind !== "check") return await this.logs(request);
       this.askedFiles = request.files;
       const report = await this.report();
-      this.sent &&= { ...this.sent, report };
+      // The next poll reports again, because the collector can take released room at once.
+      this.sent &&= { ...this.sent, report, ...(request.makeRoom === true && { stamp: "" }) };
       return { kind: "check", report };
     });
   }
@@ -204,8 +209,8 @@ export class Diagnostics {
   private async sample(id: string, request: Extract<HostRequest, { kind: "sample" }>): Promise<HostResponse> {
     if (!this.deps.allowsSamples)
       return { kind: "refused", reason: "diagnostics.samples is off in the updater's configuration" };
-    const full = this.fullDisk();
-    if (full !== undefined) return { kind: "refused", reason: `the disk of ${full} is full` };
+    const disk = await this.deps.room.readFullDisk();
+    if (isBlockedBy(disk, "change")) return { kind: "refused", reason: fullDiskText(disk) };
     const response = await this.deps.sampler.start(id, request);
     if (response.kind !== "refused") return response;
     // The collector's error can quote a variable's value.

@@ -1,5 +1,6 @@
 /** Restarts the supervisor so that it loads the host's variables, unless that is known to break the collector. */
 import { needsOf } from "../../domain/agents/config-needs.ts";
+import { fullDiskText, isBlockedBy } from "../../domain/diagnostics/reference-check.ts";
 import { asWritten, hasValue, referencesOf, variablesOf } from "../../domain/diagnostics/references.ts";
 import type { HostResponse } from "../../domain/diagnostics/wire.ts";
 import { readSupervisorConfig } from "../install/collector-launch.ts";
@@ -16,7 +17,7 @@ const MIN_HEALTH_MS = 4_000;
 
 export type ReloadDeps = {
   host: HostDeps;
-  room: Pick<DiskRoom, "fullFolder" | "release">;
+  room: Pick<DiskRoom, "findFullDisk" | "readFullDisk" | "release">;
   /** Returns undefined if no collector is installed. */
   collectorPath: () => Promise<string | undefined>;
   /** Skips `work` during an update. */
@@ -56,8 +57,8 @@ async function whyUnsafe(
   const { preflight, clock, log } = host;
   const binaryPath = await collectorPath();
   if (binaryPath === undefined) return "no collector is installed";
-  const full = room.fullFolder();
-  if (full !== undefined) return `the disk of ${full} is full`;
+  const disk = await room.readFullDisk();
+  if (isBlockedBy(disk, "change")) return fullDiskText(disk);
   const next = launch.environment;
   if (next === undefined && running !== undefined) return "an environment file of the supervisor cannot be read";
   const config = await readEffectiveConfig(host);

@@ -17,6 +17,7 @@ import { readInstanceUids } from "../credential/obtain.ts";
 import { revokeCredential } from "../credential/revoke.ts";
 import { systemFiles } from "../disk/files.ts";
 import { readCollectorUid } from "../opamp/attributes.ts";
+import { RESERVE_FILE } from "../queues/disk-room.ts";
 import { SAVED_CONFIG_FILE, SUPERVISOR_STATE_FILE } from "../recovery/saved-config.ts";
 import { readTls, readToken } from "../setup/credentials.ts";
 import { PROXY_FILE, SERVICE } from "../setup/service-file.ts";
@@ -44,6 +45,7 @@ type Run = UnenrollRequest & { record: RetiredUnit[]; ours: Unit[]; changes: Cha
 const STAYS_UP_MS = 3_000;
 /** Configurations that the supervisor has saved. If they stayed, it would run them after another adoption. */
 const RECEIVED_FILES = [
+  RESERVE_FILE,
   SAVED_CONFIG_FILE,
   "last_working_remote_config.dat",
   "last_recv_own_telemetry_config.dat",

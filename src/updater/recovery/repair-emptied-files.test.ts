@@ -7,12 +7,14 @@ import { EmptiedFilesRepair } from "./repair-emptied-files.ts";
 
 const STATE = "instance_id: 01a2e80a-2d7d-77d0-a465-636bcced8cc1\n";
 let root: string;
+let releases: number;
 let host: { hasRoom: boolean; hasCollector: boolean; supervisor: "running" | "failed" | "stopped"; starts: number };
 const path = (name: string) => join(root, name);
 const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "updater-emptied-"));
+  releases = 0;
   host = { hasRoom: true, hasCollector: false, supervisor: "running", starts: 0 };
   writeFileSync(path("effective.yaml"), "a: 1\n");
   writeFileSync(path("persistent_state.yaml"), STATE);
@@ -31,6 +33,7 @@ const create = (files = systemFiles) =>
     storageDir: root,
     effectiveConfig: path("effective.yaml"),
     hasRoom: () => host.hasRoom,
+    makeRoom: async () => void (releases += 1),
     hasCollector: async () => host.hasCollector,
   });
 async function check(repair: EmptiedFilesRepair, times: number) {
@@ -45,6 +48,7 @@ it.each([0, 4_096])(
     writeFileSync(path("effective.yaml"), "#".repeat(size));
     host.hasRoom = false;
     expect(await check(repair, 3)).toBe(0);
+    expect(releases).toBe(1);
     host.hasRoom = true;
     expect(await check(repair, 5)).toBe(1);
     expect(await repair.check()).toBe(false);

@@ -17,6 +17,7 @@ export type EmptiedFilesDeps = {
   storageDir: string;
   effectiveConfig: string;
   hasRoom: () => boolean;
+  makeRoom: () => Promise<void>;
   hasCollector: () => Promise<boolean>;
 };
 
@@ -34,6 +35,8 @@ export class EmptiedFilesRepair {
   private wasDamaged = false;
   /** A configuration can end at a block by chance, and have another fault. */
   private hasRestarted = false;
+  /** If another program takes the room, it would also take the rest of the reserve. */
+  private hasMadeRoom = false;
 
   constructor(deps: EmptiedFilesDeps) {
     this.deps = deps;
@@ -49,6 +52,11 @@ export class EmptiedFilesRepair {
     const hasNoConfig = isCut && !this.hasRestarted && !(await this.deps.hasCollector());
     this.wasDamaged = hasNoState || hasNoConfig;
     if (!hasNoState) await this.rememberUid();
+    this.hasMadeRoom &&= this.wasDamaged;
+    if (this.wasDamaged && !this.hasMadeRoom && !hasRoom()) {
+      this.hasMadeRoom = true;
+      await this.deps.makeRoom();
+    }
     if (!this.wasDamaged || !isReady) return this.wasDamaged;
 
     if (hasNoState) await this.restoreState();
@@ -75,12 +83,13 @@ export class EmptiedFilesRepair {
     return found.state === "ok" ? found.value.instanceUid : undefined;
   }
 
-  private async rememberUid(): Promise<void> {
+  /** Never throws. */
+  async rememberUid(): Promise<void> {
     const { folder, storageDir } = this.deps;
-    const instanceUid = await readCollectorUid(storageDir);
-    if (instanceUid === undefined || (instanceUid === this.uid && this.isStored)) return;
-    [this.uid, this.isStored] = [instanceUid, false];
     try {
+      const instanceUid = await readCollectorUid(storageDir);
+      if (instanceUid === undefined || (instanceUid === this.uid && this.isStored)) return;
+      [this.uid, this.isStored] = [instanceUid, false];
       if (instanceUid !== (await this.storedUid())) await writeState(folder, UID_FILE, { instanceUid });
       this.isStored = true;
     } catch (error) {

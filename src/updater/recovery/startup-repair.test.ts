@@ -54,7 +54,7 @@ const mending = (over: Partial<StartupRepairDeps> = {}) =>
       },
       stop: async () => void (stops += 1),
     },
-    emptied: { check: async () => false },
+    emptied: { check: async () => false, rememberUid: async () => undefined },
     savedConfig: join(root, "saved.dat"),
     agentLog: join(root, "agent.log"),
     isCollector: isCollectorOf(root, "otelcol"),

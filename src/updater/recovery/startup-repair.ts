@@ -24,10 +24,12 @@ export type StartupRepair = {
    * processes are left alone. Returns true if another check is due soon. Never throws.
    */
   lookAtRest: () => Promise<boolean>;
+  /** Call after an attempt, which may have created the collector's UID. Never throws. */
+  rememberUid: () => Promise<void>;
 };
 export type StartupRepairDeps = {
   service: Pick<ServiceManager, "saidSinceStart" | "supervisorPid" | "hasFailed" | "start" | "stop">;
-  emptied: Pick<EmptiedFilesRepair, "check">;
+  emptied: Pick<EmptiedFilesRepair, "check" | "rememberUid">;
   /** The supervisor's copy of its last remote configuration. */
   savedConfig: string;
   /** The collector's own log, which is rewritten at each of its starts. */
@@ -79,6 +81,7 @@ export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
   }
 
   return {
+    rememberUid: () => emptied.rememberUid(),
     begin: () => {
       saved.begin();
       endedOrphans = false;

@@ -1,10 +1,11 @@
 /** Holds back a change that adds a reference or may meet a full disk, until the host's updater has checked that. */
-import { decideReferences, isChecked } from "../../../domain/diagnostics/reference-check.ts";
+import { decideReferences, purposeOf } from "../../../domain/diagnostics/reference-check.ts";
 import { filesOf } from "../../../domain/diagnostics/references.ts";
 import { LIMITS } from "../../../domain/diagnostics/wire.ts";
 import type { Db } from "../../../store/database.ts";
+import { findFullDisks } from "../../../store/diagnostics/full-disks.ts";
 import { addRequests } from "../../../store/diagnostics/host-requests.ts";
-import { findFullDisks, markRefused, readOfferReferences } from "../../../store/diagnostics/offer-references.ts";
+import { markRefused, readOfferReferences } from "../../../store/diagnostics/offer-references.ts";
 import type { OpenOffer } from "../../../store/offer/offers-delivery.ts";
 
 export type WakeLater = (recipient: string, afterMs: number) => void;
@@ -23,15 +24,10 @@ export async function checkReferences(
     tx,
     unsent.map(({ host }) => host),
   );
-  const checked = new Set(unsent.flatMap(({ id, direction, intent }) => (isChecked(direction, intent) ? id : [])));
-  const due = unsent.filter(({ id, host, body }) => full.has(host) || (checked.has(id) && body?.includes("${")));
-  const held = (
-    await readOfferReferences(
-      tx,
-      due.map(({ id }) => id),
-    )
-  )
-    .map((it) => ({ ...it, mayRefuse: checked.has(it.offer) && !it.isStepBack }))
+  const due = unsent.filter((it) => full.has(it.host) || (purposeOf(it) === "change" && it.body?.includes("${")));
+  const purposes = new Map(due.map((it) => [it.id, purposeOf(it)]));
+  const held = (await readOfferReferences(tx, [...purposes.keys()]))
+    .map((it) => ({ ...it, purpose: it.isStepBack ? "revert" : (purposes.get(it.offer) ?? "change") }))
     .map((it) => ({ ...it, ...decideReferences(it) }))
     .filter((it) => it.do !== "send");
   const waiting = held.filter((it) => it.do !== "refuse");
@@ -43,9 +39,9 @@ export async function checkReferences(
     tx,
     waiting
       .filter((it) => it.do === "ask")
-      .map(({ offer: id, updater, added, forMs, mayRefuse }) => {
+      .map(({ offer: id, updater, added, forMs, purpose }) => {
         const files = filesOf(added).filter(({ length }) => length <= LIMITS.nameChars);
-        const check = mayRefuse ? { files: files.slice(0, LIMITS.files) } : { files: [], makeRoom: true };
+        const check = purpose === "change" ? { files: files.slice(0, LIMITS.files) } : { files: [], makeRoom: true };
         return { id, updater, forMs, request: { kind: "check", ...check } };
       }),
   );

@@ -1,10 +1,11 @@
 /**
  * Restart and resync commands for one agent. Both run immediately, regardless of maintenance windows, and are rejected
- * while the host is being updated.
+ * while the host is being updated or has a full disk.
  */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";
+import { fullDiskText, isBlockedBy } from "../../../domain/diagnostics/reference-check.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
 import * as schemas from "../../../domain/api-schemas/agent-config.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
@@ -94,7 +95,7 @@ async function command(deps: Deps, asked: Asked, by: Principal): Promise<z.outpu
 const ACCEPTS_RESTART = 0x400n;
 
 function refuse(target: CommandTarget, kind: CommandKind): void {
-  const { hostName, connected, capabilities, phase, offer, missing } = target;
+  const { hostName, connected, capabilities, phase, offer, missing, fullDisk } = target;
   if (target.kind === "watched") throw failure("host_is_watched", { host: hostName });
   if (kind === "restart" && (capabilities & ACCEPTS_RESTART) === 0n)
     throw failure("not_supported", { host: hostName, capability: "AcceptsRestartCommand" });
@@ -102,6 +103,8 @@ function refuse(target: CommandTarget, kind: CommandKind): void {
   if (phase !== null)
     throw failure("attempt_in_flight", { host: hostName, because: `the attempt is in phase ${phase}` });
   if (offer !== null) throw failure("attempt_in_flight", { host: hostName, because: `a ${offer} offer is open` });
+  if (isBlockedBy(fullDisk, "change"))
+    throw failure("host_request_failed", { action: kind, host: hostName, because: fullDiskText(fullDisk) });
   if (kind === "resync" && missing !== null && missing.length > 0)
     throw failure("incompatible", { host: hostName, missing: missing.slice(0, 10).join(", ") });
 }

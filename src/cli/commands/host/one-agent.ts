@@ -66,7 +66,7 @@ export function addOneAgent(agents: Command, context: Context): void {
         const api = await context.api();
         const body = reason === undefined ? {} : { reason };
         const it = await answered(api.POST(`/api/v1/agents/{uid}/${kind}`, { params: { path: { uid } }, body }));
-        context.show(it, () => `${it.hostName}: ${kind} sent${sentText(it.configHash)}`);
+        context.show(it, () => `${it.hostName}: ${kind} sent${kind === "resync" ? sentText(it.configHash) : ""}`);
       });
   agents
     .command("delete")
@@ -95,7 +95,10 @@ const COMMANDS = [
   ["resync", "Resend an agent's configuration, even one that it rejected, and request its full state"],
 ] as const;
 
-const sentText = (hash: string | null): string => (hash === null ? "" : ` with configuration ${hash.slice(0, 12)}`);
+const sentText = (hash: string | null): string =>
+  hash === null
+    ? ", without a configuration; `myrctl explain agent` says how the host gets one"
+    : ` with configuration ${hash.slice(0, 12)}`;
 
 type ConfigOptions = { sent?: boolean; effective?: boolean; diff?: boolean };
 
