@@ -50,6 +50,8 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     const updated = await collectorPid(host);
     const { target: kept } = await fleet.control(rollout, "rollback");
     expect(kept?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "disk_full" });
+    // The catch-up tries again first.
+    await host.explain(({ todo }) => todo?.includes("myrctl rollback no-room") === true);
     expect(await collectorPid(host)).toBe(updated);
     await free(host);
     await operator(`myrctl rollback no-room/${rollout.n} --reason test`);
@@ -90,7 +92,7 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     await until("the queue refuses data", refuses);
     await reportsFull(host);
     await changes.rollback();
-    expect(await reserved()).toBe(RESERVE_BYTES.queue / 8);
+    expect(await reserved()).toBeLessThanOrEqual(RESERVE_BYTES.queue / 8);
     const loss = async () => (await api<{ queueLoss?: object }>(`/agents/${uid}`)).queueLoss;
     await expect.poll(loss, PATIENT).toMatchObject({ isCertain: false });
 

@@ -6,6 +6,7 @@ import type { FullDisk } from "../../src/domain/diagnostics/wire.ts";
 import { storeReports } from "../../src/store/diagnostics/references.ts";
 import { retryResolved } from "../../src/store/diagnostics/retry-resolved.ts";
 import { readTroubledHosts } from "../../src/store/problems/troubled-hosts.ts";
+import { problemsOfFleets } from "../../src/domain/problems/list.ts";
 import { symptomsOf } from "../../src/domain/problems/symptoms.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { countUntouched } from "../../src/store/views/untouched-hosts.ts";
@@ -153,6 +154,9 @@ test.each([{ batch: 102 }, { version: "0.161.0" }])(
     await sweep();
     expect(state()).toMatchObject(change);
     expect(await failures()).toEqual([{ host: first.uid, failure_class: "disk_full" }]);
+    // The catch-up tries again.
+    await sweep();
+    expect((await world.explain(first)).todo).toMatch(/disk.*myrctl rollback/);
     await report(first);
     await accept("rollback");
     await sweep();
@@ -165,14 +169,16 @@ test("a full disk is listed instead of the offline collector that it has caused"
   const kinds = async () => {
     const now = world.clock.tick();
     const hosts = await readTroubledHosts(database.pool, null, now);
-    return hosts.flatMap((it) => symptomsOf(it, now.getTime())).map(({ host, kind }) => [host.uid, kind]);
+    const symptoms = hosts.flatMap((it) => symptomsOf(it, now.getTime()));
+    const problems = problemsOfFleets({ symptoms, rollouts: [], incidents: [], sizes: new Map() });
+    return problems.map(({ kind, severity }) => [kind, severity]);
   };
   await reportFullDisk(first, "rollbacks");
-  expect(await kinds()).toEqual([[first.uid, "host_disk_full"]]);
+  expect(await kinds()).toEqual([["host_disk_full", "warning"]]);
   await database.pool.query("update agents set connected = false where uid = $1", [first.uid]);
-  expect(await kinds()).toEqual([[first.uid, "host_disk_full"]]);
+  expect(await kinds()).toEqual([["host_disk_full", "error"]]);
   await database.pool.query("update agents set connected = false where uid = $1", [first.updaterUid]);
-  expect(await kinds()).toEqual([[first.uid, "host_offline"]]);
+  expect(await kinds()).toEqual([["host_offline", "warning"]]);
 });
 
 test("a new host with a full disk delays no other host", async () => {

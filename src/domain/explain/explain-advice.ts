@@ -27,9 +27,15 @@ export const retryOrCommit =
 
 /** What an operator does about a class of failure. `isReturn`: the failure is that of a rollback. */
 export const toDoFor = (failureClass: FailureClass, may: May | undefined, isReturn = false): string =>
-  isReturn && (failureClass === "configuration" || failureClass === "health")
-    ? "the earlier state failed on the host; read the collector's log with `myrctl logs HOST --failed` or on the host, and repair the host or commit a fix"
-    : spell(TO_DO[failureClass], may);
+  (isReturn ? AFTER_ROLLBACK[failureClass] : undefined) ?? spell(TO_DO[failureClass], may);
+
+const EARLIER_STATE_FAILED =
+  "the earlier state failed on the host; read the collector's log with `myrctl logs HOST --failed` or on the host, and repair the host or commit a fix";
+const AFTER_ROLLBACK: Partial<Record<FailureClass, string>> = {
+  configuration: EARLIER_STATE_FAILED,
+  health: EARLIER_STATE_FAILED,
+  disk_full: "free disk space on the host, then repeat the rollback or commit a fix",
+};
 
 const TO_DO: Record<FailureClass, ToDo> = {
   download: thenRetry("check that the host can download from its download URL (network, proxy, depots)"),
@@ -274,7 +280,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     todo: "choose another version, or upload the missing archive; `myrctl artifacts list` shows what failed",
   },
   no_way_back: {
-    says: "the previous version has no signed archive, or the updater refuses it, or the earlier state was not recorded or failed on the host",
+    says: "the previous version has no signed archive, or the updater refuses it, or the earlier state was not recorded or failed on the host, or a disk was full",
     next: null,
     waitsFor: "person",
     todo: "`myrctl explain agent HOST` says which; upload or unrevoke the previous release, set update.allowDowngrade on the host, or repair the host; or commit a fix",

@@ -55,7 +55,6 @@ const OF_UPDATES: readonly SymptomKind[] = [
   "host_unresponsive",
   "host_offline",
   "host_silent",
-  "host_disk_full",
   "update_failed",
   "update_skipped",
   "host_drifted",

@@ -59,7 +59,11 @@ const ROWS: Record<SymptomKind, Row> = {
     "start the machine or restore its connection; if it is gone for good, delete the host",
     OFFLINE,
   ],
-  host_disk_full: ["warning", "has|have a full disk", "free some space, because changes and restarts need it"],
+  host_disk_full: [
+    "warning",
+    "has|have a full disk",
+    "free some space; the collector cannot restart safely without it",
+  ],
   component_complains: ["warning", "logs|log errors", "correct what the component reports"],
   render_failed: [
     "error",
@@ -101,6 +105,12 @@ function causeOf({ is, site, error, limiter, fullQueue }: Trouble): ErrorCause |
   return fullQueue ? causeOfFullQueue(site.id, fullQueue) : causeOfError(site, error ?? "");
 }
 
+/** A target that cannot be scraped, or a file that cannot be read, is more than a noisy log. So is a disk that keeps a collector down. */
+function isError({ kind, trouble }: Symptom, group: readonly Symptom[], cause: ErrorCause | undefined): boolean {
+  if (kind === "host_disk_full") return group.some(({ host }) => host.offlineMs !== null);
+  return kind === "component_complains" && (cause !== undefined || trouble?.complaint?.type === "denied");
+}
+
 function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Problem[] {
   const first = group.find((it) => it.trouble?.error) ?? group[0];
   if (first === undefined) return [];
@@ -122,11 +132,7 @@ function problemOfHosts(id: string, group: readonly Symptom[], sizes: Sizes): Pr
       ...BARE,
       id,
       kind,
-      // A target that cannot be scraped, or a file that cannot be read, is more than a noisy log.
-      severity:
-        kind === "component_complains" && (cause !== undefined || trouble?.complaint?.type === "denied")
-          ? "error"
-          : severity,
+      severity: isError(first, group, cause) ? "error" : severity,
       headline: `${isOne ? `Host ${printableName(host.hostName)}` : "Hosts"} ${predicate.replace(/(\w+)\|(\w+)/, isOne ? "$1" : "$2")}`,
       subject: names.length === 0 ? "unassigned hosts" : shortList(names),
       fleets: names,

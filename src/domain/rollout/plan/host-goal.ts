@@ -101,13 +101,15 @@ export function whyNotReturned(
     };
   const way = version === null ? null : rollbackTargetFor(version, host.is.version, host);
   const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
-  if (obstacle === null)
-    return failuresOf(owed) === 0
-      ? null
-      : {
-          because: `its earlier state failed there${failure === null ? "" : ` (${failure})`}`,
-          todo: `read the collector's log on the host and repair it${isNewest ? `, then run myrctl rollback ${fleet}/${n} --reason TEXT` : ""}, or commit a fix`,
-        };
+  if (obstacle === null) {
+    if (failuresOf(owed) === 0) return null;
+    const then = `${isNewest ? `, then run myrctl rollback ${fleet}/${n} --reason TEXT` : ""}, or commit a fix`;
+    if (failure === "disk_full") return { because: "its disk was full", todo: `free disk space on the host${then}` };
+    return {
+      because: `its earlier state failed there${failure === null ? "" : ` (${failure})`}`,
+      todo: `read the collector's log on the host and repair it${then}`,
+    };
+  }
   const todo =
     obstacle === "no_archive"
       ? "upload or unrevoke that release"
