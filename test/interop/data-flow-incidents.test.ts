@@ -42,12 +42,14 @@ describe.skipIf(skipPeers() !== undefined)("an incident of real collectors", () 
       ),
     );
   }
+  let repeated: Awaited<ReturnType<typeof reportsOf>> = {};
   /** The server settles the real minutes too, which can end an incident of the repeated ones. */
   const incidentOf = (names: readonly string[], kind: string) =>
     pollApi(
       `the fleet has an incident of the kind ${kind}`,
       async () => {
-        atMs = await feedMinutes(pool, Math.max(atMs, minutesAgo(0)), 6, await reportsOf(names));
+        repeated = await reportsOf(names);
+        atMs = await feedMinutes(pool, Math.max(atMs, minutesAgo(0)), 6, repeated);
         const incident = await readIncident();
         return incident?.losses.some((loss) => loss.kind === kind) === true && incident;
       },
@@ -91,9 +93,17 @@ describe.skipIf(skipPeers() !== undefined)("an incident of real collectors", () 
         );
       await pollApi("the host reports its error", hasError, WAIT_MS);
       const incident = await incidentOf(HOSTS, "failing");
+      const counts = Object.values(repeated).flatMap(({ exporters }) =>
+        exporters.filter(({ id }) => id === "otlp_http"),
+      );
+      const failures = counts.map(({ failed }) => failed).filter((failed) => failed > 0);
+      expect(failures).toHaveLength(1);
+      // The share is that of the hosts or of the items, whichever is larger. Short reports differ by a few batches.
+      const items = counts.reduce((sum, { sent, failed }) => sum + sent + failed, 0);
+      const share = Math.round(10 * Math.max(1 / HOSTS.length, (failures[0] ?? 0) / items)) / 10;
       expect(incident).toMatchObject({
         rollout: null,
-        losses: [{ exporter: "otlp_http", share: 0.3, error: expect.stringContaining("401") }],
+        losses: [{ exporter: "otlp_http", share, error: expect.stringContaining("401") }],
         todo: expect.not.stringContaining("rollback"),
       });
       refused.clear();
