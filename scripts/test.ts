@@ -19,10 +19,10 @@ import { progressLine, type Progress } from "./testing/progress.ts";
 import { missingOf } from "./testing/requirements.ts";
 import { resultTable, type TierRow } from "./testing/result-table.ts";
 import { ROOT, runTier, type TierResult } from "./testing/run-tier.ts";
-import { nextToStart, rotate, type Scheduled } from "./testing/schedule.ts";
+import { nextToStart, rotate } from "./testing/schedule.ts";
 import { GROUPS, TIERS, type Tier } from "./tiers.ts";
 
-type Named = Tier & Scheduled & { name: string };
+type Named = Tier & { name: string };
 
 const GRACE_MS = 20_000;
 /** A tier that hangs must not use up the time in which CI could still report the others. */

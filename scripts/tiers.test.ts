@@ -18,7 +18,8 @@ test("the group `all` has every tier once, and CI has every part of a project", 
     "windows",
     "arm64",
     "containers",
-    "kubernetes",
+    "kubernetes-core",
+    "kubernetes-rollouts",
   ]);
 });
 
@@ -40,6 +41,17 @@ test("idle cores make room for another tier, but not beside one that must run al
   const small = { load: 0.5 };
   expect(nextToStart([small], [{ load: CAPACITY }], true)).toBe(small);
   expect(nextToStart([small], [{ load: Infinity }], true)).toBeUndefined();
+});
+
+test("a tier of an exclusive group runs only beside others of that group, even on idle cores", () => {
+  const [first, second] = [
+    { load: 1, exclusiveGroup: "nodes" },
+    { load: 1, exclusiveGroup: "nodes" },
+  ];
+  const small = { load: 0.5 };
+  expect(nextToStart([second, small], [first], false)).toBe(second);
+  expect(nextToStart([small], [first], true)).toBeUndefined();
+  expect(nextToStart([first], [small], true)).toBeUndefined();
 });
 
 test("an optional tier does not overtake a required one", () => {

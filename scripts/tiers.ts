@@ -2,12 +2,11 @@
 import { availableParallelism } from "node:os";
 import { MACHINE_SIZE } from "./testing/machine-size.ts";
 import { NEEDS } from "./testing/requirements.ts";
+import type { Scheduled } from "./testing/schedule.ts";
 
-export type Tier = {
+export type Tier = Scheduled & {
   /** Arguments of `vitest run`, or a Node.js program that records its own counts. */
   run: { vitest: readonly string[] } | { program: readonly string[] };
-  /** Roughly how many cores the tier keeps busy. Tiers run side by side while their sum fits the machine. */
-  load: number;
   /** Keeps the tier's temporary files in memory, if the machine allows it. */
   inMemory?: boolean;
   /** A Node.js program that takes the tier's command as its arguments and runs it. */
@@ -192,6 +191,15 @@ const inBox = (...files: string[]): Tier => ({
   ...project("containers", 1, ...files),
   wrapper: "test/containers/support/box.ts",
 });
+/** The tests mostly wait, so two nodes can run at once. Nothing else may: pods fail their probes on a busy machine. */
+const onNode = (...args: string[]): Tier => ({
+  ...project("kubernetes", 1, ...args),
+  wrapper: "test/kubernetes/support/machine.ts",
+  exclusiveGroup: "kubernetes",
+  limitMinutes: 180,
+});
+/** This file takes about as long as all other Kubernetes tests. */
+const POD_ROLLOUTS = "test/kubernetes/rollouts.test.ts";
 const chaos = (args: string, load: number): Tier => ({ run: { program: ["chaos/main.ts", ...args.split(" ")] }, load });
 
 export const TIERS: Readonly<Record<string, Tier>> = {
@@ -216,8 +224,9 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   arm64: project("platforms", 1, "test/platforms/arm64.test.ts"),
   containers: inBox(),
   "collector-image": inBox("test/containers/admission.test.ts", "test/containers/image.test.ts"),
-  // It runs alone, because pods fail their probes on a busy machine.
-  kubernetes: { ...project("kubernetes", Infinity), wrapper: "test/kubernetes/support/machine.ts", limitMinutes: 180 },
+  kubernetes: onNode(),
+  "kubernetes-core": onNode(`--exclude=${POD_ROLLOUTS}`),
+  "kubernetes-rollouts": onNode(POD_ROLLOUTS),
   "chaos-updater": chaos("updater --seed 1 --seconds 30", 0.5),
   "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12", 0.5),
   "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8", 1),
@@ -244,7 +253,9 @@ const REST = [
 const LATE = [...Object.keys(LATE_PARTS), "chaos-system", "chaos-updater", "chaos-depot", "collector-image"];
 const DEFAULT = ["integration-core", "workflow-core", "unit-core"];
 /** These need more of a machine, or more time, than CI has. */
-const OUTSIDE_CI = ["own-tour", "compose", "containers", "windows", "arm64", "kubernetes"];
+const OUTSIDE_CI = ["own-tour", "compose", "containers", "windows", "arm64"];
+/** Not in CI either. `all` starts with them, so that no other tier has to end first. */
+const KUBERNETES = ["kubernetes-core", "kubernetes-rollouts"];
 
 export const GROUPS = {
   default: DEFAULT,
@@ -263,7 +274,14 @@ export const GROUPS = {
   late: LATE,
   slow: Object.keys(SLOW_PARTS),
   // `containers` includes the files of `collector-image`.
-  all: ["check", "new-user-test", ...DEFAULT, ...REST, ...LATE, ...Object.keys(SLOW_PARTS), ...OUTSIDE_CI].filter(
-    (name) => name !== "collector-image",
-  ),
+  all: [
+    ...KUBERNETES,
+    "check",
+    "new-user-test",
+    ...DEFAULT,
+    ...REST,
+    ...LATE,
+    ...Object.keys(SLOW_PARTS),
+    ...OUTSIDE_CI,
+  ].filter((name) => name !== "collector-image"),
 } as const satisfies Record<string, readonly string[]>;

@@ -10,6 +10,8 @@ export type Scheduled = {
   load: number;
   /** The tier runs only if it can start in time, after all others have started. */
   isOptional?: boolean;
+  /** Only tiers with the same value run beside this one. */
+  exclusiveGroup?: string;
 };
 
 /**
@@ -24,7 +26,11 @@ export function nextToStart<T extends Scheduled>(
   const free = (isIdle ? IDLE_CAPACITY : CAPACITY) - running.reduce((sum, tier) => sum + tier.load, 0);
   const required = waiting.filter(({ isOptional }) => isOptional !== true);
   const candidates = (required.length > 0 ? required : waiting).slice(0, isIdle ? undefined : 1);
-  return candidates.find((tier) => running.length === 0 || tier.load <= free);
+  return candidates.find(
+    (tier) =>
+      running.length === 0 ||
+      (tier.load <= free && running.every(({ exclusiveGroup }) => exclusiveGroup === tier.exclusiveGroup)),
+  );
 }
 
 /**
