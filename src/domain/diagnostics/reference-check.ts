@@ -20,6 +20,8 @@ export const fullDiskText = ({ folder }: FullDisk): string => `the disk of ${pri
 
 export type ReferenceFacts = AddedReferences & {
   purpose: Purpose;
+  /** The host first returns to its last known good state. That restart needs as much room as the change itself. */
+  isStepBack: boolean;
   /** True for a container that serves nothing until it has its first configuration. */
   isNewContainer: boolean;
   /** The updater's latest report, which includes its answer. */
@@ -46,14 +48,15 @@ export function decideReferences(facts: ReferenceFacts): ReferenceDecision {
   const { added, report, request, purpose } = facts;
   // A file can disappear at any time, but the environment of a process stays.
   const isResolved = filesOf(added).length === 0 && added.every((it) => stateOf(it, report) === "resolved");
-  if (report?.fullDisk === undefined && (isResolved || purpose !== "change")) return { do: "send" };
+  const isKnownGood = purpose !== "change" || facts.isStepBack;
+  if (report?.fullDisk === undefined && (isResolved || isKnownGood)) return { do: "send" };
   const limitMs = facts.isNewContainer ? NEW_CONTAINER_ANSWER_MS : ANSWER_MS;
   if (request === null) return { do: "ask", forMs: limitMs };
   if (!request.isAnswered && request.ageMs < limitMs) return { do: "wait", forMs: limitMs - request.ageMs };
   const disk = report?.fullDisk;
   if (isBlockedBy(disk, purpose))
     return { do: "refuse", failureClass: "disk_full", cause: `${fullDiskText(disk)}, so the ${purpose} was not sent` };
-  if (purpose !== "change") return { do: "send" };
+  if (isKnownGood) return { do: "send" };
   const names = unresolvedOf(facts, report).map((it) => asWritten(it) + (NOTES[stateOf(it, report)] ?? ""));
   if (names.length === 0) return { do: "send" };
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";

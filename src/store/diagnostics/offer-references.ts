@@ -12,7 +12,6 @@ export type OfferReferences = Omit<ReferenceFacts, "purpose"> & {
   host: string;
   recipient: string;
   updater: string;
-  isStepBack: boolean;
 };
 
 /**

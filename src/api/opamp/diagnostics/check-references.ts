@@ -27,7 +27,7 @@ export async function checkReferences(
   const due = unsent.filter((it) => full.has(it.host) || (purposeOf(it) === "change" && it.body?.includes("${")));
   const purposes = new Map(due.map((it) => [it.id, purposeOf(it)]));
   const held = (await readOfferReferences(tx, [...purposes.keys()]))
-    .map((it) => ({ ...it, purpose: it.isStepBack ? "revert" : (purposes.get(it.offer) ?? "change") }))
+    .map((it) => ({ ...it, purpose: purposes.get(it.offer) ?? "change" }))
     .map((it) => ({ ...it, ...decideReferences(it) }))
     .filter((it) => it.do !== "send");
   const waiting = held.filter((it) => it.do !== "refuse");
