@@ -144,6 +144,16 @@ test("a revert continues past hosts on which it fails, and retry reverts them", 
   expect(count(OLD)).toBe(4);
 });
 
+test("a revert continues past any number of hosts that refuse a downgrade", async () => {
+  world = await World.create(database, { hosts: 5 });
+  await world.commit({});
+  await world.commit({ version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }], maxConcurrent: 1 } });
+  const last = world.newest?.targets.at(-1)?.host;
+  for (const host of world.hosts) if (host.name !== last) delete host.previousVersion;
+  await world.commit({ version: INSTALLED });
+  expect([count({ version: INSTALLED }), world.newest?.holds, await notRolledBack()]).toEqual([1, {}, 4]);
+});
+
 test("a revert whose version fails on a host still restores its configuration, and advises a retry", async () => {
   world = await World.create(database, { hosts: 3 });
   await world.commit({});

@@ -11,7 +11,7 @@ import { symptomsOf } from "../../src/domain/problems/symptoms.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { countUntouched } from "../../src/store/views/untouched-hosts.ts";
 import { useDatabase, type Database } from "./support/database.ts";
-import { helpersOf, must } from "./support/examples.ts";
+import { APPROVED, helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { World } from "./support/world.ts";
 
@@ -19,7 +19,7 @@ let database: Database;
 let world: World;
 let first: Host;
 let second: Host;
-const { accept } = helpersOf(() => world);
+const { accept, count, hostWith } = helpersOf(() => world);
 const CHANGE = { batch: 102, endpoint: "${env:ADDRESS}" };
 const report = ({ updaterUid }: Host, ...variables: string[]) =>
   storeReports(
@@ -28,15 +28,17 @@ const report = ({ updaterUid }: Host, ...variables: string[]) =>
   );
 
 useDatabase((it) => (database = it));
-beforeEach(async () => {
-  world = await World.create(database, { hosts: 2 });
+beforeEach(() => createWorld(2));
+
+async function createWorld(hosts: number) {
+  world = await World.create(database, { hosts });
   [first, second] = [must(world.hosts[0]), must(world.hosts[1])];
   await database.pool.query("update agents set attributes = attributes || $1 where kind = 'updater'", [
     { [BRAND.attributes.features]: BRAND.features.diagnostics },
   ]);
   await report(first);
   await report(second, "ADDRESS");
-});
+}
 
 /** Answers the updaters' pending requests, and runs the sweep that retries hosts whose references now resolve. */
 async function sweep() {
@@ -161,6 +163,38 @@ test.each([{ batch: 102 }, { version: "0.161.0" }])(
     await accept("rollback");
     await sweep();
     expect(state()).toEqual({ batch: 100, version: "0.160.0" });
+  },
+);
+
+test.each(["rollback", "revert"])("a %s continues past any number of full disks", async (way) => {
+  await createWorld(5);
+  await world.commit({});
+  await world.commit({ batch: 102, policy: { waves: [{ ...REST, bake: "30m" }], maxConcurrent: 1 } });
+  // The last host to return. A rollback goes in reverse order.
+  const { host: spared } = must(world.newest?.targets.at(way === "rollback" ? 0 : -1));
+  for (const host of world.hosts) if (host.name !== spared) await reportFullDisk(host, "rollbacks");
+  await (way === "rollback" ? accept("rollback") : world.commit({ batch: 100 }));
+  for (const _ of world.hosts) await sweep();
+  expect([count({ batch: 100 }), world.newest?.holds]).toEqual([1, {}]);
+  expect(await world.notRolledBack(must(world.newest))).toBe(4);
+});
+
+test.each(["changes", "rollbacks"] as const)(
+  "a host whose disk blocks %s is not restarted to step back before a fix",
+  async (blocks) => {
+    await world.commit({});
+    await world.commit({ version: "0.162.0", policy: APPROVED });
+    await accept("abort");
+    const host = hostWith({ version: "0.162.0" });
+    await reportFullDisk(host, blocks);
+    await world.commit({ version: "0.163.0", policy: { waves: [] } });
+    await sweep();
+    expect([host.version, await failures()]).toEqual(["0.162.0", [{ host: host.uid, failure_class: "disk_full" }]]);
+    await report(host);
+    await accept("retry");
+    await sweep();
+    const sent = world.receipts.flatMap((it) => (it.host === host ? (it.version ?? []) : []));
+    expect(sent).toEqual(["0.162.0", "0.160.0", "0.163.0"]);
   },
 );
 

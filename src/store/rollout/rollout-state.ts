@@ -306,13 +306,15 @@ export async function setWave(
 }
 
 /**
- * SQL: an attempt's failure counts against the change of rollout `$2`. A host that fails on a known good state, was
- * unhealthy before, refuses a downgrade, or was sent nothing by its catch-up is no reason to stop the others.
+ * SQL: an attempt's failure counts against the change of rollout `$1`/`$2`. A host that fails on a known good state, was
+ * unhealthy before, was sent nothing by its catch-up, or could not try a rollback or revert is no reason to stop the
+ * others.
  */
 export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
   and failure_class is distinct from 'already_unhealthy'
   and ($2::int = 0 and failure_class in ('unresolved_reference', 'disk_full')) is not true
-  and (direction, failure_class) is distinct from ('back', 'policy_refused')`;
+  and (failure_class in ('policy_refused', 'disk_full')
+    and (direction = 'back' or (select is_revert from rollouts where fleet = $1 and n = $2))) is not true`;
 
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */
 export async function evaluateTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
