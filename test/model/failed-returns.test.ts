@@ -154,6 +154,17 @@ test("a revert continues past any number of hosts that refuse a downgrade", asyn
   expect([count({ version: INSTALLED }), world.newest?.holds, await notRolledBack()]).toEqual([1, {}, 4]);
 });
 
+test("a host that refuses its rollback unexpectedly is explained by that refusal", async () => {
+  world = await World.create(database, { hosts: 1 });
+  await world.commit({});
+  await world.commit({ version: "0.162.0" });
+  const host = must(world.hosts[0]);
+  delete host.previousVersion;
+  await accept("rollback");
+  await world.wait(DAY);
+  expect((await world.explain(host)).todo).toMatch(/update\.allowDowngrade.*myrctl rollback/);
+});
+
 test("a revert whose version fails on a host still restores its configuration, and advises a retry", async () => {
   world = await World.create(database, { hosts: 3 });
   await world.commit({});

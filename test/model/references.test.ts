@@ -11,7 +11,7 @@ import { symptomsOf } from "../../src/domain/problems/symptoms.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { countUntouched } from "../../src/store/views/untouched-hosts.ts";
 import { useDatabase, type Database } from "./support/database.ts";
-import { APPROVED, helpersOf, must, REST } from "./support/examples.ts";
+import { APPROVED, DAY, helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { World } from "./support/world.ts";
 
@@ -197,6 +197,51 @@ test.each(["changes", "rollbacks"] as const)(
     expect(sent).toEqual(["0.162.0", "0.160.0", "0.163.0"]);
   },
 );
+
+test("a catch-up keeps a step back that a full disk has refused, so the fix can be rolled back", async () => {
+  await world.commit({});
+  await world.commit({ version: "0.162.0", policy: APPROVED });
+  await accept("abort");
+  const host = hostWith({ version: "0.162.0" });
+  await world.setConnected(host, false);
+  await world.commit({ version: "0.163.0", policy: { waves: [] } });
+  await world.wait(2 * DAY);
+  await reportFullDisk(host);
+  await world.setConnected(host, true);
+  await sweep();
+  await sweep();
+  expect(await failures()).toEqual([{ host: host.uid, failure_class: "disk_full" }]);
+  expect((await world.explain(host)).todo).toContain("retry");
+  await report(host);
+  await accept("retry", { on: world.catchUp });
+  await sweep();
+  await accept("rollback");
+  const sent = world.receipts.flatMap((it) => (it.host === host ? (it.version ?? []) : []));
+  expect([sent, host.version]).toEqual([["0.162.0", "0.160.0", "0.163.0", "0.160.0"], "0.160.0"]);
+});
+
+test("a host that meets a full disk in its late rollback is advised to free space", async () => {
+  await world.commit({});
+  await world.commit({ batch: 102 });
+  await world.setConnected(first, false);
+  await accept("rollback");
+  await world.wait(60);
+  await reportFullDisk(first, "rollbacks");
+  await world.setConnected(first, true);
+  await sweep();
+  expect(first.config?.batch).toBe(102);
+  expect((await world.explain(first)).todo).toMatch(/disk.*myrctl rollback/);
+});
+
+test("the explanation of a host names its full disk while the rollback is still open", async () => {
+  await world.commit({});
+  await world.commit({ batch: 102 });
+  await reportFullDisk(first, "rollbacks");
+  await world.setBehavior(second, "slow");
+  await accept("rollback");
+  await sweep();
+  expect(await world.explain(first)).toMatchObject({ verdict: "waiting", says: expect.stringContaining("disk_full") });
+});
 
 test("a full disk is listed instead of the offline collector that it has caused", async () => {
   await world.commit({});

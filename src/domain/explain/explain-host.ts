@@ -144,8 +144,9 @@ function ofOwed(it: HostFacts): Cause {
       says: `${gapText(it)}. It has not returned: ${owed.why.because}`,
     };
   const next = { what: "catch-up returns the host once it is connected and the rollback has ended", atMs: null };
+  const says = gapText(it) + (owed.failure == null ? "" : `. Its rollback failed (${owed.failure})`);
   if (it.fleet !== null)
-    return { verdict: "waiting", says: gapText(it), next, waitsFor: it.connected ? "server" : "host", todo: null };
+    return { verdict: "waiting", says, next, waitsFor: it.connected ? "server" : "host", todo: null };
   return {
     verdict: "unassigned",
     says: `${gapText(it)}. It is in no fleet, so no catch-up returns it`,

@@ -63,11 +63,12 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
         or (t.to_config_hash = c.remote_config_hash and ${BACK_CONFIG} is null) is true,
       'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused',
       'needsAdmin', exists (select from attempts d where d.host = a.host and d.code = 'destination_not_allowed' and d.finished_at >= a.since),
-      'failure', case when a.direction = 'back' then a.failure_class end,
+      'failure', case when a.direction = 'back' then a.failure_class end, 'lateFailure', since.failure,
       'isNewest', not exists (select from rollouts l join rollouts r on ${inOneSeries("l", "r")}
         where (r.fleet, r.n) = (t.fleet, t.n) and l.n > t.n))
     from attempts a join agents c on c.uid = a.host, lateral (
       select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
+          (array_agg(b.failure_class order by b.offered_at desc) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')))[1] as failure,
           bool_or(b.intent is null and b.direction = 'forward' and b.step_back is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced
         from attempts b where b.host = a.host and b.offered_at > greatest(o.at, a.since) and (b.fleet, b.n) <> (a.fleet, a.n)) since
    where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt) and since.is_replaced is not true

@@ -1,4 +1,5 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all use this decision. */
+import type { FailureClass } from "../../brand.ts";
 import { compareVersions, isSemver } from "../../updater/version.ts";
 import { losesRollbackTarget, describeObstacle, rollbackTargetFor, type Downgrades } from "../rollback-target.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
@@ -88,12 +89,28 @@ function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
   return version === null && config === null ? null : { version, config };
 }
 
+type Explanation = { because: string; todo: string };
+
+/** With these failures, the host has not run its earlier state. */
+const NOT_TRIED: Partial<Record<FailureClass, Explanation>> = {
+  disk_full: { because: "its disk was full", todo: "free disk space on the host" },
+  policy_refused: {
+    because: "its updater refused the earlier version (policy_refused)",
+    todo: "allow that version in the updater's configuration, as with update.allowDowngrade, and restart the updater",
+  },
+  download: {
+    because: "it could not download the earlier version (download)",
+    todo: "check that the host can download from its download URL",
+  },
+};
+
 /** Explains why a host has not been rolled back. Returns null if nothing prevents it. */
 export function whyNotReturned(
   owed: OwedReturn,
   host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
-): { because: string; todo: string } | null {
-  const { fleet, n, version, wasRefused, failure = null, isNewest = false } = owed;
+): Explanation | null {
+  const { fleet, n, version, wasRefused, isNewest = false } = owed;
+  const failure = owed.lateFailure ?? owed.failure ?? null;
   if (owed.needsAdmin === true)
     return {
       because: "its earlier configuration sends to a destination that the team's list lacks",
@@ -104,11 +121,11 @@ export function whyNotReturned(
   if (obstacle === null) {
     if (failuresOf(owed) === 0) return null;
     const then = `${isNewest ? `, then run myrctl rollback ${fleet}/${n} --reason TEXT` : ""}, or commit a fix`;
-    if (failure === "disk_full") return { because: "its disk was full", todo: `free disk space on the host${then}` };
-    return {
+    const { because, todo } = (failure && NOT_TRIED[failure]) ?? {
       because: `its earlier state failed there${failure === null ? "" : ` (${failure})`}`,
-      todo: `read the collector's log on the host and repair it${then}`,
+      todo: "read the collector's log on the host and repair it",
     };
+    return { because, todo: todo + then };
   }
   const todo =
     obstacle === "no_archive"
@@ -119,13 +136,16 @@ export function whyNotReturned(
 
 /** For a host that still has an unfinished change: the revert that it missed, or the step back before the fix that it missed. */
 function beforeCatchUp(host: PlanHost): HostGoal | null {
-  if (host.origin?.wasChanged !== true || host.isTarget || (host.failed ?? null) !== null) return null;
-  const { want, is } = host;
+  if (host.origin?.wasChanged !== true || host.isTarget) return null;
+  const { want, is, failed = null } = host;
   const state = ownGoodOf(host);
   if (targetOf(host, state) === undefined) return null;
-  if ((want.version ?? state.version) === state.version && want.config === state.config)
+  if ((want.version ?? state.version) === state.version && want.config === state.config) {
+    if (failed !== null) return null;
     return host.hasFailed ? afterFailedRevert(host) : { state: want, by: "rollback" };
-  if (host.hasFailed) return null;
+  }
+  // After a failed step back, the host gets the fix directly. A full disk would refuse that too, so the step stays.
+  if (host.hasFailed || (failed !== null && host.failure !== "disk_full")) return null;
   if (state.version === null || want.version === null || host.hasArchive?.(state.version) === false) return null;
   return losesRollbackTarget(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
 }

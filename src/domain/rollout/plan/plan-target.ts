@@ -31,6 +31,8 @@ export type OwedReturn = WantedState & {
   needsAdmin?: boolean;
   /** Why the rollback's own attempt failed. */
   failure?: FailureClass | null;
+  /** Why catch-up last failed to restore this state. */
+  lateFailure?: FailureClass | null;
   /** The fleet has no newer rollout, so the rollback can be repeated. */
   isNewest?: boolean;
   /** A part has no earlier state, so the host never counts as rolled back. */
