@@ -198,7 +198,8 @@ test.each(["changes", "rollbacks"] as const)(
   },
 );
 
-test("a catch-up keeps a step back that a full disk has refused, so the fix can be rolled back", async () => {
+/** Returns a host that has missed the fix of a stopped version, and has come back with a full disk. */
+async function refuseLateStepBack() {
   await world.commit({});
   await world.commit({ version: "0.162.0", policy: APPROVED });
   await accept("abort");
@@ -210,6 +211,11 @@ test("a catch-up keeps a step back that a full disk has refused, so the fix can 
   await world.setConnected(host, true);
   await sweep();
   await sweep();
+  return host;
+}
+
+test("a catch-up keeps a step back that a full disk has refused, so the fix can be rolled back", async () => {
+  const host = await refuseLateStepBack();
   expect(await failures()).toEqual([{ host: host.uid, failure_class: "disk_full" }]);
   expect((await world.explain(host)).todo).toContain("retry");
   await report(host);
@@ -218,6 +224,15 @@ test("a catch-up keeps a step back that a full disk has refused, so the fix can 
   await accept("rollback");
   const sent = world.receipts.flatMap((it) => (it.host === host ? (it.version ?? []) : []));
   expect([sent, host.version]).toEqual([["0.162.0", "0.160.0", "0.163.0", "0.160.0"], "0.160.0"]);
+});
+
+test("a retry of the catch-up does not hide a host's later failure behind its refused step back", async () => {
+  const host = await refuseLateStepBack();
+  await world.commit({ version: "0.164.0" });
+  await sweep();
+  await world.control("retry", { on: world.catchUp });
+  await sweep();
+  expect(await world.explain(host)).toMatchObject({ verdict: "failed", says: expect.stringContaining("disk_full") });
 });
 
 test("a host that meets a full disk in its late rollback is advised to free space", async () => {
@@ -233,7 +248,7 @@ test("a host that meets a full disk in its late rollback is advised to free spac
   expect((await world.explain(first)).todo).toMatch(/disk.*myrctl rollback/);
 });
 
-test("the explanation of a host names its full disk while the rollback is still open", async () => {
+test("the explanation of a host names its full disk while the rollback is open, and after its abort", async () => {
   await world.commit({});
   await world.commit({ batch: 102 });
   await reportFullDisk(first, "rollbacks");
@@ -241,6 +256,14 @@ test("the explanation of a host names its full disk while the rollback is still 
   await accept("rollback");
   await sweep();
   expect(await world.explain(first)).toMatchObject({ verdict: "waiting", says: expect.stringContaining("disk_full") });
+  await accept("abort");
+  await world.setBehavior(second, "ok");
+  await sweep();
+  expect(await world.explain(first)).toMatchObject({ verdict: "held", todo: expect.stringContaining("disk") });
+  await report(first);
+  await accept("rollback");
+  await sweep();
+  expect(count({ batch: 100 })).toBe(2);
 });
 
 test("a full disk is listed instead of the offline collector that it has caused", async () => {

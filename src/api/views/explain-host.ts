@@ -71,7 +71,7 @@ export async function explainWhole(
   if (agent.kind === "watched") return explainWatchedHost(agent, now);
   const attempts = agent.kind === "collector" ? await readHostAttempts(pool, agent.uid) : [];
   const current = currentAttempt(attempts);
-  const target = current === undefined ? null : await readTarget(pool, current, agent.uid, now);
+  const target = current === undefined ? null : await readTarget(pool, current, agent, now);
   const fleet = agent.fleet === null ? undefined : await readFleet(pool, agent.fleet);
   const chosen = agent.fleet === null ? undefined : (await readChoices(pool)).get(agent.fleet);
   const chosenBy = chosen?.version === agent.wantedVersion ? (chosen?.by ?? null) : null;
@@ -181,15 +181,17 @@ function hostFacts(agent: AgentDetailView, target: HostTarget | null, held: Host
   };
 }
 
-async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date): Promise<HostTarget | null> {
+async function readTarget(pool: Pool, at: HostAttempt, agent: AgentDetailView, now: Date): Promise<HostTarget | null> {
   const rollout = await getRollout(pool, at.fleet, at.n);
   if (rollout === undefined) return null;
-  const [row] = await withAdmissions(pool, rollout, await listTargets(pool, at.fleet, at.n, { host }), now);
+  const [row] = await withAdmissions(pool, rollout, await listTargets(pool, at.fleet, at.n, { host: agent.uid }), now);
   if (row === undefined) return null;
   const { phase, direction, code } = currentOf(row);
   // Ignore an undone rollout: it accepts no controls, so any advice to use one would fail.
   if (rollout.control.undoneBy != null && isFinalPhase(phase)) return null;
   const isBack = direction === "back";
+  const hasChange = row.toVersion === agent.version || (row.toConfig !== null && row.toConfig === agent.configHash);
+  const isLeftBehind = code === "aborted" || (phase === "failed" && hasChange && rollout.ending !== "rollback");
   return {
     rollout: `${at.fleet}/${at.n}`,
     phase,
@@ -201,7 +203,7 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
       isHeld(holdsAgainst(rollout, intentOf(rollout, { ...currentOf(row), part: null }))) &&
       !isFinalState(rollout.state),
     doubt: phase === "succeeded" && !isBack && rollout.state !== "succeeded" ? doubtOf(row.flow) : undefined,
-    isUnreturned: isBack && code === "aborted" && rollout.control.isOvertaken !== true,
+    isUnreturned: isBack && isLeftBehind && rollout.control.isOvertaken !== true,
     explained: explainRow(row, await readExplainedRollout(pool, rollout, now), now),
   };
 }

@@ -317,7 +317,7 @@ function summary(row: RolloutRow, all: Counts): RolloutSummary {
 /**
  * Targets that a retry could help: the host exists, is still in this fleet, and may make the change. A catch-up keeps
  * all past hosts, so its targets must also match the desired state, or the last known good one while a change is
- * blocked. A step back that met a full disk matches neither, and counts while the host still lacks its desired version.
+ * blocked. A step back that met a full disk matches neither, and counts until the host has a later attempt.
  * `a`: the attempt, `t`: its target.
  */
 export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'version_not_semver', 'render_failed')
@@ -326,7 +326,7 @@ export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'd
     and ((t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.baseline->>'version'))
         and (t.to_config_hash is null or t.to_config_hash = w.config_hash or f.held is not null)
       or a.failure_class = 'disk_full' and t.to_version <> w.version
-        and (select version = t.from_version and version <> w.version from agents where uid = t.host))))`;
+        and not exists (select from attempts b where b.host = a.host and b.since > a.finished_at))))`;
 
 /** Targets whose host may have the change, or an unfinished earlier one. `a`: the current attempt, `t`: its target. */
 export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
