@@ -12,6 +12,7 @@ import {
   REST,
   UNTIL_WINDOW_CLOSED,
 } from "./support/examples.ts";
+import type { Host } from "./support/hosts.ts";
 import { EDGE, INSTALLED, type Policy } from "./support/repository.ts";
 import { World, type WorldOptions } from "./support/world.ts";
 
@@ -125,6 +126,73 @@ describe("updaters that can downgrade only to their previous version", () => {
     await accept("rollback");
     expect([count({ version: INSTALLED }), await world.notRolledBack(must(world.newest))]).toEqual([3, 0]);
     expect(versionsSentTo(name)).toEqual(["0.162.0", INSTALLED, "0.163.0", INSTALLED]);
+  });
+
+  describe.each(["0.161.0", "0.163.0"])("a host misses the fix %s, and is a target of a later commit", (fix) => {
+    async function missFix() {
+      await createFleet();
+      await world.commit({ version: "0.162.0", batch: 101, policy: APPROVED });
+      await accept("abort");
+      const host = hostWith({ version: "0.162.0" });
+      await world.setConnected(host, false);
+      await world.commit({ version: fix, batch: 102, policy: AT_ONCE });
+      await world.wait(2 * DAY);
+      await world.commit({ sampling: 2, policy: ASKS_FIRST });
+      return host;
+    }
+    const runsSince = (host: Host, since: number) =>
+      world.receipts
+        .slice(since)
+        .flatMap((one) => (one.host === host && one.version ? [[one.version, one.config?.batch]] : []));
+
+    test("it steps back with its own configuration, so the fix can be rolled back", async () => {
+      const host = await missFix();
+      const since = world.receipts.length;
+      await world.setConnected(host, true);
+      await accept("approve");
+      expect([world.newest?.state, count({ version: fix, batch: 102, sampling: 2 })]).toEqual(["succeeded", 3]);
+      expect(runsSince(host, since)).toEqual([
+        [INSTALLED, 100],
+        [fix, 102],
+      ]);
+      await accept("rollback", { on: world.rollouts.at(-2) });
+      expect(count({ version: INSTALLED, batch: 100 })).toBe(3);
+    });
+
+    test("the rollback of that commit does not take it off the fix", async () => {
+      const host = await missFix();
+      await world.setConnected(host, true);
+      await accept("approve");
+      await accept("rollback");
+      expect([versionsSentTo(host.name), host.config]).toEqual([
+        ["0.162.0", INSTALLED, fix],
+        world.hosts.find((one) => one !== host)?.config,
+      ]);
+    });
+
+    test("it also steps back if that commit is rolled back before the host reconnects", async () => {
+      const host = await missFix();
+      await accept("approve");
+      await world.wait(2 * DAY);
+      await accept("rollback");
+      await world.wait(60);
+      const since = world.receipts.length;
+      await world.setConnected(host, true);
+      await world.wait(60);
+      expect(runsSince(host, since)).toEqual([
+        [INSTALLED, 100],
+        [fix, 102],
+      ]);
+      expect(await world.notRolledBack(must(world.newest))).toBe(0);
+    });
+
+    test("a failed fix returns it to its good version, not to the stopped one", async () => {
+      const host = await missFix();
+      host.cannotInstall = fix;
+      await world.setConnected(host, true);
+      await accept("approve");
+      expect([host.version, host.config?.batch]).toEqual([INSTALLED, 100]);
+    });
   });
 
   test("a host that allows downgrades gets the fix directly", async () => {

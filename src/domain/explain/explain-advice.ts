@@ -31,11 +31,18 @@ export const toDoFor = (failureClass: FailureClass, may: May | undefined, isRetu
 
 const EARLIER_STATE_FAILED =
   "the earlier state failed on the host; read the collector's log with `myrctl logs HOST --failed` or on the host, and repair the host or commit a fix";
+const ALLOW_DOWNGRADE =
+  "allow the earlier version in the updater's configuration, as with update.allowDowngrade, and restart the updater";
 const AFTER_ROLLBACK: Partial<Record<FailureClass, string>> = {
   configuration: EARLIER_STATE_FAILED,
   health: EARLIER_STATE_FAILED,
   disk_full: "free disk space on the host, then repeat the rollback or commit a fix",
+  policy_refused: ALLOW_DOWNGRADE,
 };
+
+/** What to repair on a host that could not try its earlier state. The caller names the control. */
+export const repairBeforeRollback = (failureClass: FailureClass): string =>
+  failureClass === "policy_refused" ? ALLOW_DOWNGRADE : toDoFor(failureClass, () => false);
 
 const TO_DO: Record<FailureClass, ToDo> = {
   download: thenRetry("check that the host can download from its download URL (network, proxy, depots)"),

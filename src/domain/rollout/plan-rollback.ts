@@ -4,7 +4,13 @@
  */
 import { plural } from "../plural.ts";
 import type { WantedState } from "./plan/plan-target.ts";
-import { describeObstacle, rollbackTargetFor, type Downgrades, type Obstacle } from "./rollback-target.ts";
+import {
+  describeObstacle,
+  losesRollbackTarget,
+  rollbackTargetFor,
+  type Downgrades,
+  type Obstacle,
+} from "./rollback-target.ts";
 
 export type RollbackHost = Downgrades & {
   uid: string;
@@ -35,8 +41,9 @@ type PastTarget = {
   wasChanged: boolean;
   wasOffered: boolean;
   hasReturned: boolean;
+  stepBackTo?: WantedState;
 } & Record<"from" | "to" | "back", WantedState>;
-export type HostPast = Pick<RollbackHost, "runs" | "incoming" | keyof Downgrades> & {
+export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "hasArchive" | keyof Downgrades> & {
   /** The host is in the rollout's fleet, even if that fleet has been renamed. */
   isMember: boolean;
   /** The host's targets in the rollout and the later ones, oldest first. */
@@ -68,7 +75,8 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
   const initial = isMember && first?.to.config !== (incoming?.config ?? runs.config) ? first?.to.config : null;
   const version = beforeIn("version");
   const returnsTo = version && rollbackTargetFor(version, runs.version ?? "", host).version;
-  const before = { version, config: beforeIn("config", returnsTo) ?? initial ?? null };
+  const config = beforeIn("config", returnsTo) ?? initial ?? null;
+  const before = stepBackBefore({ version, config }, first?.stepBackTo, host);
   const isBrought = (part: keyof WantedState, value: string): boolean =>
     caughtUp.includes(value) ||
     (isMember && host.joinedWith.includes(value)) ||
@@ -93,6 +101,13 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
   const hasChange =
     hasPart("version") || (before.config !== null && (hasPart("config") || (isConcerned && host.keepsChange())));
   return { before, isUndone: () => hasChange };
+}
+
+/** A host that still runs a stopped version only steps back, and catch-up updates it from there. */
+function stepBackBefore(good: WantedState, own: WantedState | undefined, host: HostPast): WantedState {
+  if (own?.version == null || good.version === null || host.incoming?.version != null) return good;
+  const isNeeded = losesRollbackTarget(own.version, host.runs.version ?? "", good.version, host);
+  return isNeeded && host.hasArchive(own.version) ? { ...own, config: own.config ?? good.config } : good;
 }
 
 /** Returns undefined if the host does not have the change. */

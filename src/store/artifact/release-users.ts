@@ -83,7 +83,7 @@ const IN_ROLLOUTS = `
   union all
   select c.service_name, v.version, 'rollout', t.fleet || '/' || t.n
     from rollouts r join targets t using (fleet, n) join agents c on c.uid = t.host
-      cross join lateral (values (t.from_version), (t.to_version), (t.back_version)) v (version)
+      cross join lateral (values (t.from_version), (t.to_version), (t.back_version), (t.step_back_version)) v (version)
     where r.finished_at is null and (t.to_version is not null or t.back_version is not null) and v.version is not null
   union all
   select a.distribution, a.version, 'offer', coalesce(nullif(c.host_name, ''), o.host::text)

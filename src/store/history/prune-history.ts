@@ -105,7 +105,7 @@ async function pruneSnapshots(db: Db, before: Date, limit: number): Promise<numb
 /** Every column that contains the hash of a configuration. */
 const CONFIG_USERS = {
   wanted: "config_hash",
-  targets: "from_config_hash, to_config_hash, back_config_hash, ran_config_hash",
+  targets: "from_config_hash, to_config_hash, back_config_hash, step_back_config_hash, ran_config_hash",
   attempts: "fallback_config_hash",
   offers: "config_hash",
   agents: "remote_config_hash, applied_config_hash, failed_config_hash, sent_config_hash",

@@ -150,14 +150,16 @@ export async function insertTargets(
   if (targets.length === 0) return;
   const { rows } = await tx.query<AttemptKey & Pick<AttemptFields, "wave" | "notBeforeMs">>(
     `insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
-         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until, is_newcomer)
+         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until, is_newcomer,
+         step_back_version, step_back_config_hash)
        select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
          decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
          decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false), t."bakeUntil",
-         coalesce(t."isNewcomer", false)
+         coalesce(t."isNewcomer", false), t."stepBackTo"->>'version', decode(t."stepBackTo"->>'config', 'hex')
          from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
            "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
-           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz, "isNewcomer" boolean)
+           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz, "isNewcomer" boolean,
+           "stepBackTo" jsonb)
        on conflict do nothing returning fleet, n, host, attempt, wave, (extract(epoch from bake_until) * 1000)::float8 as "notBeforeMs"`,
     [jsonb(targets), at.joined, at.wave],
   );

@@ -88,7 +88,7 @@ const HOSTS = `select c.uid, coalesce(w.fleet = any($2), false) as "isMember", c
         and a.direction = 'forward' and a.step_back is null limit 1) as incoming,
     array_remove(array(select (
         select jsonb_build_object('isOwn', u.at = 1, 'isNewcomer', t.is_newcomer, 'wasChanged', t.was_changed,
-            'from', ${stateOf("from")}, 'to', ${stateOf("to")}, 'back', ${stateOf("back")})
+            'from', ${stateOf("from")}, 'to', ${stateOf("to")}, 'back', ${stateOf("back")}, 'stepBackTo', ${stateOf("step_back")})
           || (select jsonb_build_object('wasOffered', a.offered_at is not null or a.attempt > 1,
                 'hasReturned', a.direction = 'back' and a.phase = 'succeeded')
               from attempts a where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt))

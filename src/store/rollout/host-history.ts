@@ -56,6 +56,8 @@ const backPart = (part: string): string =>
   `case when t.to_${part} is not null or t.back_${part} is not null then coalesce(t.back_${part}, t.from_${part}) end`;
 const [BACK_VERSION, BACK_CONFIG] = [backPart("version"), `encode(${backPart("config_hash")}, 'hex')`];
 
+const IS_FAILED_RETURN = "b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')";
+
 /** `OwedReturn` of the target `t` in the rollout `o`. A later rollout or catch-up that reaches the host replaces it. */
 const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
   select jsonb_build_object('fleet', t.fleet, 'n', t.n, 'isOpen', o.finished_at is null, 'version', ${BACK_VERSION}, 'config', ${BACK_CONFIG},
@@ -67,8 +69,8 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
       'isNewest', not exists (select from rollouts l join rollouts r on ${inOneSeries("l", "r")}
         where (r.fleet, r.n) = (t.fleet, t.n) and l.n > t.n))
     from attempts a join agents c on c.uid = a.host, lateral (
-      select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
-          (array_agg(b.failure_class order by b.offered_at desc) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')))[1] as failure,
+      select count(*) filter (where ${IS_FAILED_RETURN}) as failures,
+          (array_agg(b.failure_class order by b.offered_at desc) filter (where ${IS_FAILED_RETURN}))[1] as failure,
           bool_or(b.intent is null and b.direction = 'forward' and b.step_back is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced
         from attempts b where b.host = a.host and b.offered_at > greatest(o.at, a.since) and (b.fleet, b.n) <> (a.fleet, a.n)) since
    where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt) and since.is_replaced is not true
@@ -142,11 +144,11 @@ export async function settleHosts(tx: Db, hosts: readonly string[], now: Date): 
   if (hosts.length > 0) await tx.query("update wanted set settled_at = $2 where host = any($1::uuid[])", [hosts, now]);
 }
 
-const rebased = (
-  part: string,
-  reported: string,
-): string => `to_${part} = case when c.${reported} = t.back_${part} then coalesce(t.to_${part}, t.from_${part}) else t.to_${part} end,
-  from_${part} = case when c.${reported} = t.back_${part} then t.back_${part} else t.from_${part} end`;
+function rebased(part: string, reported: string): string {
+  const hasReturned = `c.${reported} in (t.back_${part}, t.step_back_${part}) and c.${reported} is distinct from t.from_${part}`;
+  return `to_${part} = case when ${hasReturned} then coalesce(t.to_${part}, t.from_${part}) else t.to_${part} end,
+    from_${part} = case when ${hasReturned} then c.${reported} else t.from_${part} end`;
+}
 
 /**
  * Call this after hosts have returned to their last known good state. Their pending targets then start from that state,

@@ -31,14 +31,16 @@ export type Candidate = OfferedHost & {
   isFirstConfig: boolean;
 };
 
+const stepBackPart = (part: string): string => `coalesce(t.step_back_${part}, t.back_${part}, t.from_${part})`;
+
 /**
  * SQL for the last known good state that a host can step back to before it gets the change. Null once the updater has
  * refused that step, or the host could never get the fix.
  */
 const GOOD_VERSION = `case when t.was_changed and a.direction = 'forward' and t.to_version is not null then (
-    select jsonb_build_object('version', f.version, 'config', encode(coalesce(t.back_config_hash, t.from_config_hash), 'hex'),
+    select jsonb_build_object('version', f.version, 'config', encode(${stepBackPart("config_hash")}, 'hex'),
         'stepDown', ${stepDownOf("c")}, 'allowsDowngrade', ${allowsDowngradeOf("c")})
-      from artifacts f where (f.distribution, f.version, f.os, f.arch) = (c.service_name, coalesce(t.back_version, t.from_version), c.os, c.arch)
+      from artifacts f where (f.distribution, f.version, f.os, f.arch) = (c.service_name, ${stepBackPart("version")}, c.os, c.arch)
        and f.state = 'verified' and revoked_hold(f.distribution, f.version) is null
        and c.version is distinct from (select baseline->>'version' from rollouts r where (r.fleet, r.n) = (t.fleet, t.n) and not t.is_newcomer)
        and not exists (select from attempts b where (b.fleet, b.n, b.host) = (a.fleet, a.n, a.host)

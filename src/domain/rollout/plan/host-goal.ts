@@ -1,5 +1,5 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all use this decision. */
-import type { FailureClass } from "../../brand.ts";
+import { repairBeforeRollback } from "../../explain/explain-advice.ts";
 import { compareVersions, isSemver } from "../../updater/version.ts";
 import { losesRollbackTarget, describeObstacle, rollbackTargetFor, type Downgrades } from "../rollback-target.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
@@ -89,26 +89,11 @@ function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
   return version === null && config === null ? null : { version, config };
 }
 
-type Explanation = { because: string; todo: string };
-
-/** With these failures, the host has not run its earlier state. */
-const NOT_TRIED: Partial<Record<FailureClass, Explanation>> = {
-  disk_full: { because: "its disk was full", todo: "free disk space on the host" },
-  policy_refused: {
-    because: "its updater refused the earlier version (policy_refused)",
-    todo: "allow that version in the updater's configuration, as with update.allowDowngrade, and restart the updater",
-  },
-  download: {
-    because: "it could not download the earlier version (download)",
-    todo: "check that the host can download from its download URL",
-  },
-};
-
 /** Explains why a host has not been rolled back. Returns null if nothing prevents it. */
 export function whyNotReturned(
   owed: OwedReturn,
   host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
-): Explanation | null {
+): { because: string; todo: string } | null {
   const { fleet, n, version, wasRefused, isNewest = false } = owed;
   const failure = owed.lateFailure ?? owed.failure ?? null;
   if (owed.needsAdmin === true)
@@ -121,11 +106,12 @@ export function whyNotReturned(
   if (obstacle === null) {
     if (failuresOf(owed) === 0) return null;
     const then = `${isNewest ? `, then run myrctl rollback ${fleet}/${n} --reason TEXT` : ""}, or commit a fix`;
-    const { because, todo } = (failure && NOT_TRIED[failure]) ?? {
+    if (failure !== null && failure !== "health" && !blamesConfig(failure))
+      return { because: `its rollback failed (${failure})`, todo: repairBeforeRollback(failure) + then };
+    return {
       because: `its earlier state failed there${failure === null ? "" : ` (${failure})`}`,
-      todo: "read the collector's log on the host and repair it",
+      todo: `read the collector's log on the host and repair it${then}`,
     };
-    return { because, todo: todo + then };
   }
   const todo =
     obstacle === "no_archive"
@@ -238,8 +224,11 @@ export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: 
   const wasChanged = host.origin?.wasChanged === true;
   const returnsVersion = version !== null && version !== host.is.version && (wasChanged || target.toVersion !== null);
   const returnsConfig = config !== null && config !== host.is.config && (wasChanged || target.toConfig !== null);
+  const own = ownGoodOf(host);
+  const hasMissedGood = wasChanged && own.version !== host.is.version && own.version !== good.version;
   return {
     ...target,
+    ...(hasMissedGood && target.toVersion !== null && { stepBackTo: own }),
     ...(returnsVersion && {
       backVersion: version,
       wayBack: host.hasArchive?.(version) === false ? "no_way_back" : "yes",

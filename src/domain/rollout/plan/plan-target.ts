@@ -120,6 +120,8 @@ export type PlanTarget = {
   /** The host's rollback target, if it differs from `fromVersion` and `fromConfig`. */
   backVersion?: string;
   backConfig?: string;
+  /** Where the host steps back to, if it runs a stopped version and has missed the last known good one. */
+  stepBackTo?: WantedState;
   /** An unfinished earlier rollout has changed the host. */
   wasChanged?: true;
   isNewcomer?: true;
