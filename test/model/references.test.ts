@@ -13,6 +13,7 @@ import { countUntouched } from "../../src/store/views/untouched-hosts.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { APPROVED, DAY, helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
+import type { Fleet } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
@@ -217,9 +218,8 @@ async function refuseLateStepBack() {
 test("a catch-up keeps a step back that a full disk has refused, so the fix can be rolled back", async () => {
   const host = await refuseLateStepBack();
   expect(await failures()).toEqual([{ host: host.uid, failure_class: "disk_full" }]);
-  expect((await world.explain(host)).todo).toContain("retry");
+  expect(await world.explain(host)).toMatchObject({ verdict: "failed", todo: expect.stringContaining("disk") });
   await report(host);
-  await accept("retry", { on: world.catchUp });
   await sweep();
   await accept("rollback");
   const sent = world.receipts.flatMap((it) => (it.host === host ? (it.version ?? []) : []));
@@ -283,9 +283,56 @@ test("a full disk is listed instead of the offline collector that it has caused"
   expect(await kinds()).toEqual([["host_offline", "warning"]]);
 });
 
-test("a new host with a full disk delays no other host", async () => {
+test("a new host with a full disk delays no other host, and gets its configuration once it has room", async () => {
   await reportFullDisk(first);
   await world.commit({});
   await sweep();
   expect([first.config, second.config?.batch, world.catchUp?.holds]).toEqual([null, 100, {}]);
+  expect(await failures()).toHaveLength(1);
+  await report(first);
+  await sweep();
+  expect(first.config?.batch).toBe(100);
+});
+
+/** The first host misses the change, and comes back with a full disk. */
+async function refuseCatchUp(change: Partial<Fleet>) {
+  await world.commit({});
+  await world.setConnected(first, false);
+  await world.commit({ ...change, policy: { waves: [] } });
+  await world.wait(2 * DAY);
+  await reportFullDisk(first);
+  await world.setConnected(first, true);
+  await sweep();
+  expect([count(change), await failures()]).toEqual([1, [{ host: first.uid, failure_class: "disk_full" }]]);
+}
+
+test.each([{ batch: 102 }, { version: "0.161.0" }])(
+  "the catch-up of %j continues once the disk has room",
+  async (change) => {
+    await refuseCatchUp(change);
+    expect((await world.explain(first)).next).not.toBeNull();
+    await report(first);
+    await sweep();
+    expect(count(change)).toBe(2);
+  },
+);
+
+test("the automatic retry after a full disk waits for the end of a freeze", async () => {
+  await refuseCatchUp({ batch: 102 });
+  await world.freeze(null);
+  await report(first);
+  await sweep();
+  expect(first.config?.batch).toBe(100);
+  await world.unfreeze();
+  expect(first.config?.batch).toBe(102);
+});
+
+test("a catch-up that was sent and then ran out of room is not retried automatically", async () => {
+  await refuseCatchUp({ version: "0.161.0" });
+  // The model's updaters cannot run out of room, so this turns the refusal into their failure.
+  await database.pool.query("update offers set has_full_disk = null, unresolved = null");
+  expect(await world.explain(first)).toMatchObject({ next: null, todo: expect.stringContaining("retry") });
+  await report(first);
+  await sweep();
+  expect([first.version, await failures()]).toEqual(["0.160.0", [{ host: first.uid, failure_class: "disk_full" }]]);
 });

@@ -67,6 +67,10 @@ function describeFailure(at: Situation): Explained {
         : `${failureText(at)}: ${cause}`;
   const { code, failureClass, error } = attempt;
   if (failureClass === "unresolved_reference") return { what, ...afterUnresolved(at) };
+  if (attempt.awaitsRoom === true && retriesAutomatically(at)) {
+    const next = { what: "catch-up tries again once the host reports that its disk has room", atMs: null };
+    return { what, next, waitsFor: "person", todo: toDoFor("disk_full", () => false) };
+  }
   if (!isTargetCode(code) || failureClass !== null)
     return { what, next: null, waitsFor: "person", todo: todoOf(at) + repeatOf(at) };
   const { next, waitsFor, todo } = textOfCode(code, error, at.rollout.may);
@@ -80,16 +84,20 @@ function describeFailure(at: Situation): Explained {
 const hostArgument = ({ hostName = "" }: Situation["target"]): string =>
   /^\w[\w.-]*$/.test(hostName) ? hostName : "HOST";
 
-function afterUnresolved({ attempt: { intent, error }, rollout, target }: Situation): Omit<Explained, "what"> {
+const retriesAutomatically = ({ rollout }: Situation): boolean =>
+  rollout.ending === null && !isFinalState(rollout.state);
+
+function afterUnresolved(at: Situation): Omit<Explained, "what"> {
+  const { attempt, rollout, target } = at;
   const isAutomatic =
-    (intent === "first_config" || intent === "first_trial") && rollout.ending === null && !isFinalState(rollout.state);
+    (attempt.intent === "first_config" || attempt.intent === "first_trial") && retriesAutomatically(at);
   return {
     next: isAutomatic
       ? { what: "catch-up tries again once the host reports the references resolved", atMs: null }
       : null,
     waitsFor: "person",
     todo: toDoForReferences(
-      error,
+      attempt.error,
       hostArgument(target),
       isAutomatic || !rollout.may("retry") ? null : `${rollout.fleet}/${rollout.n}`,
     ),

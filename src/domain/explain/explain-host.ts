@@ -268,11 +268,13 @@ function ofWaiting(it: HostFacts): Cause {
   return ofTarget(it, target, target.isHeld ? "paused" : away ? "offline" : "waiting");
 }
 
-/** A finished attempt only explains the host if it aimed at the current desired state. */
+/** A finished attempt only explains the host if it aimed at the current desired state, or keeps catch-up away. */
 function ofEnd(it: HostFacts): Cause {
   const { target } = it;
-  if (target === null || !isTowards(it, target.goal)) return undefined;
-  if (target.phase === "failed" || target.phase === "rolled_back") return ofTarget(it, target, "failed");
+  if (target === null) return undefined;
+  const hasFailed = target.phase === "failed" || target.phase === "rolled_back";
+  if (!isTowards(it, target.goal) && !(hasFailed && it.left?.code === "tried_before")) return undefined;
+  if (hasFailed) return ofTarget(it, target, "failed");
   if (target.phase !== "cancelled" || (target.code !== null && ENDED_BY_OTHERS.includes(target.code))) return undefined;
   return ofTarget(it, target, "refused");
 }

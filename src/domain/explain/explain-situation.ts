@@ -73,6 +73,8 @@ export type Situation = {
     phase: Phase;
     direction: Direction;
     intent?: Intent | null;
+    /** The catch-up was not sent because of a full disk. */
+    awaitsRoom?: boolean | null;
     part: OfferPart | null;
     wave: number | null;
     sinceMs: number;

@@ -161,6 +161,7 @@ export type AttemptView = {
   fallbackConfig?: string | null;
   intent?: Intent | null;
   stepBack?: StepBack | null;
+  awaitsRoom?: boolean | null;
 };
 export type TargetView = {
   host: string;
@@ -328,6 +329,13 @@ export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'd
       or a.failure_class = 'disk_full' and t.to_version <> w.version
         and not exists (select from attempts b where b.host = a.host and b.since > a.finished_at))))`;
 
+/**
+ * SQL: the server refused catch-up attempt `a` for a full disk, so it is retried once the host has room. An updater can
+ * also run out of room on a disk that it does not report as full, and such a retry would fail again and again.
+ */
+export const AWAITS_ROOM = `(a.n = 0 and a.failure_class = 'disk_full' and a.intent is distinct from 'rollback'
+  and (select bool_or(has_full_disk) from offers o where (o.fleet, o.n, o.host, o.attempt) = (a.fleet, a.n, a.host, a.attempt)))`;
+
 /** Targets whose host may have the change, or an unfinished earlier one. `a`: the current attempt, `t`: its target. */
 export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
   else t.was_changed or a.offered_at is not null and a.phase not in ('rolled_back', 'cancelled') end`;
@@ -403,7 +411,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
             'phase', a.phase, 'part', a.part, 'since', a.since, 'progressAt', a.progress_at,
             'deadlineAt', a.deadline_at, 'notBefore', a.not_before, 'offeredAt', a.offered_at, 'healthFrom', a.health_from,
             'steps', a.steps, 'paired', a.paired, 'intent', a.intent, 'stepBack', a.step_back, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
-            'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
+            'awaitsRoom', ${AWAITS_ROOM}, 'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
             'handover', (select jsonb_build_object('type', j.type, 'executor', j.executor, 'job', j.external_id,
                 'status', j.external_status, 'state', h.state, 'error', coalesce(h.error_message, j.error_message, ''))
               from offers o join executor_jobs j on j.id = o.job join executor_targets h on h.job = j.id and h.host = o.host

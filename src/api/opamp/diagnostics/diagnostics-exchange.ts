@@ -84,7 +84,7 @@ export class DiagnosticsExchange {
     }
   }
 
-  /** Repeats work that failed, retries new hosts whose references now resolve, and deletes expired requests. */
+  /** Repeats work that failed, retries hosts that can now take their catch-up, and deletes expired requests. */
   sweep(): void {
     this.schedule(URGENT_MS);
     this.enqueue(() => retryResolved(this.deps.pool, new Date()));
