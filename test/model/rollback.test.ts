@@ -113,6 +113,23 @@ describe("the rollback of a fleet", () => {
   });
 });
 
+test("a host that misses two rollbacks leaves the count of both when it returns", async () => {
+  await createFleet();
+  await world.commit({ batch: 101 });
+  await world.commit({ batch: 102 });
+  const host = must(world.hosts[0]);
+  await world.setConnected(host, false);
+  const undone = world.rollouts.slice(-2).toReversed();
+  for (const on of undone) {
+    await accept("rollback", { on });
+    await world.wait(15);
+  }
+  const counts = () => Promise.all(undone.map((one) => world.notRolledBack(one)));
+  expect(await counts()).toEqual([1, 1]);
+  await world.setConnected(host, true);
+  expect([host.config?.batch, await counts()]).toEqual([100, [0, 0]]);
+});
+
 describe("updaters that can downgrade only to their previous version", () => {
   const versionsSentTo = (name: string): string[] =>
     world.receipts.flatMap(({ host, version }) => (host.name === name ? (version ?? []) : []));

@@ -39,12 +39,15 @@ export type RollbackCounts = { back: number; notRolledBack: number };
 const UNSUCCESSFUL = "phase in ('failed', 'rolled_back', 'cancelled')";
 /**
  * SQL: the host of attempt `l` no longer has the change, although the attempt did not succeed. It has left or was deleted,
- * or it runs the earlier state and is as unhealthy as before.
+ * it runs the earlier state and is as unhealthy as before, or the rollback of an earlier rollout has returned it.
  */
 const NEEDS_NO_RETURN = `(l.code = 'left' or (select l.failure_class = 'already_unhealthy' and g.version = coalesce(t.from_version, g.version)
       and (t.to_config_hash is null or g.remote_config_hash = t.from_config_hash)
     from agents g, targets t where g.uid = l.host and (t.fleet, t.n, t.host) = (l.fleet, l.n, l.host))
-  or not exists (select from agents where uid = l.host))`;
+  or not exists (select from agents where uid = l.host)
+  or (select bool_or(b.direction = 'back' and b.phase = 'succeeded' and b.since > l.since
+      and b.fleet || '/' || b.n = (select undone_by from rollouts where (fleet, n) = (l.fleet, l.n)))
+    from attempts b where b.host = l.host))`;
 /** SQL: the attempts of this row of `attempts` or `attempt_counts` were to return their hosts, and did not. */
 const missedReturn = (of: string): string => `(${of}.${UNSUCCESSFUL} and (${of}.direction = 'back'
   or ${of}.phase <> 'cancelled' and (select is_revert from rollouts v where (v.fleet, v.n) = (${of}.fleet, ${of}.n))))`;
