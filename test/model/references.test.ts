@@ -31,12 +31,15 @@ const report = ({ updaterUid }: Host, ...variables: string[]) =>
 useDatabase((it) => (database = it));
 beforeEach(() => createWorld(2));
 
+const enableDiagnostics = () =>
+  database.pool.query("update agents set attributes = attributes || $1 where kind = 'updater'", [
+    { [BRAND.attributes.features]: BRAND.features.diagnostics },
+  ]);
+
 async function createWorld(hosts: number) {
   world = await World.create(database, { hosts });
   [first, second] = [must(world.hosts[0]), must(world.hosts[1])];
-  await database.pool.query("update agents set attributes = attributes || $1 where kind = 'updater'", [
-    { [BRAND.attributes.features]: BRAND.features.diagnostics },
-  ]);
+  await enableDiagnostics();
   await report(first);
   await report(second, "ADDRESS");
 }
@@ -294,6 +297,37 @@ test("a new host with a full disk delays no other host, and gets its configurati
   expect(first.config?.batch).toBe(100);
 });
 
+/** The host joins outside the fleet, so that it has reported its full disk before its first offer. */
+async function joinWithFullDisk() {
+  const host = await world.join({ site: "z" });
+  await enableDiagnostics();
+  await reportFullDisk(host);
+  await world.setSite(host, "a");
+  await sweep();
+  return host;
+}
+
+test("a new host gets the last known good configuration once it has room, while a rollout waits for approval", async () => {
+  await world.commit({ sites: ["a"] });
+  await world.commit({ batch: 102, policy: APPROVED });
+  const host = await joinWithFullDisk();
+  expect(host.config).toBeNull();
+  await report(host);
+  await sweep();
+  expect(host.config?.batch).toBe(100);
+});
+
+test("a first configuration does not hide a new host's failure in an open rollout", async () => {
+  await world.commit({ sites: ["a"] });
+  const host = await joinWithFullDisk();
+  await world.commit({ version: "0.163.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
+  await sweep();
+  await report(host);
+  await sweep();
+  expect([host.config?.batch, host.version]).toEqual([100, "0.160.0"]);
+  expect(await world.explain(host)).toMatchObject({ verdict: "failed", says: expect.stringContaining("edge/1") });
+});
+
 /** The first host misses the change, and comes back with a full disk. */
 async function refuseCatchUp(change: Partial<Fleet>) {
   await world.commit({});
@@ -316,6 +350,16 @@ test.each([{ batch: 102 }, { version: "0.161.0" }])(
     expect(count(change)).toBe(2);
   },
 );
+
+test("the catch-up continues once the disk has room, after a later change was refused too and rolled back", async () => {
+  await refuseCatchUp({ batch: 102 });
+  await world.commit({ batch: 103 });
+  await sweep();
+  await accept("rollback");
+  await report(first);
+  await sweep();
+  expect(count({ batch: 102 })).toBe(2);
+});
 
 test("the automatic retry after a full disk waits for the end of a freeze", async () => {
   await refuseCatchUp({ batch: 102 });

@@ -17,6 +17,7 @@ import {
   type Situation,
 } from "./explain-situation.ts";
 import { lengthText } from "./explain-time.ts";
+import { isHeld } from "../rollout/holds.ts";
 import { isFinalState } from "../rollout/phases.ts";
 
 /** Only for an attempt in a final phase. */
@@ -67,8 +68,8 @@ function describeFailure(at: Situation): Explained {
         : `${failureText(at)}: ${cause}`;
   const { code, failureClass, error } = attempt;
   if (failureClass === "unresolved_reference") return { what, ...afterUnresolved(at) };
-  if (attempt.awaitsRoom === true && retriesAutomatically(at)) {
-    const next = { what: "catch-up tries again once the host reports that its disk has room", atMs: null };
+  if (attempt.awaitsRepair === true) {
+    const next = automaticRetry(at, "that its disk has room");
     return { what, next, waitsFor: "person", todo: toDoFor("disk_full", () => false) };
   }
   if (!isTargetCode(code) || failureClass !== null)
@@ -84,17 +85,16 @@ function describeFailure(at: Situation): Explained {
 const hostArgument = ({ hostName = "" }: Situation["target"]): string =>
   /^\w[\w.-]*$/.test(hostName) ? hostName : "HOST";
 
-const retriesAutomatically = ({ rollout }: Situation): boolean =>
-  rollout.ending === null && !isFinalState(rollout.state);
+function automaticRetry({ rollout }: Situation, report: string): Explained["next"] {
+  const resumed = isHeld(rollout.holds) ? " and the catch-up is no longer paused" : "";
+  return { what: `catch-up tries again once the host reports ${report}${resumed}`, atMs: null };
+}
 
 function afterUnresolved(at: Situation): Omit<Explained, "what"> {
   const { attempt, rollout, target } = at;
-  const isAutomatic =
-    (attempt.intent === "first_config" || attempt.intent === "first_trial") && retriesAutomatically(at);
+  const isAutomatic = attempt.awaitsRepair === true;
   return {
-    next: isAutomatic
-      ? { what: "catch-up tries again once the host reports the references resolved", atMs: null }
-      : null,
+    next: isAutomatic ? automaticRetry(at, "the references resolved") : null,
     waitsFor: "person",
     todo: toDoForReferences(
       attempt.error,

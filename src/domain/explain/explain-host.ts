@@ -200,7 +200,7 @@ function gapText({
 }: HostFacts): string {
   const runs = `${hostName} runs ${version || "an unreported version"}`;
   if (owed !== null)
-    return `${runs} and has the rolled-back change of ${owed.fleet}/${owed.n}; it should return to ${owed.version ?? "its previous configuration"}`;
+    return `${runs} and has a change that the rollback of ${owed.fleet}/${owed.n} undoes; it should return to ${owed.version ?? "its previous configuration"}`;
   if (wantedVersion !== null && wantedVersion !== version)
     return `${runs} but should run ${wantedVersion}${chosenBy === null ? "" : ` (chosen by ${chosenBy})`}`;
   if (wantedConfig !== null && wantedConfig !== configHash)

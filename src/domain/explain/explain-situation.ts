@@ -73,8 +73,8 @@ export type Situation = {
     phase: Phase;
     direction: Direction;
     intent?: Intent | null;
-    /** The catch-up was not sent because of a full disk. */
-    awaitsRoom?: boolean | null;
+    /** The catch-up was not sent, and is retried automatically once the host reports that the cause is gone. */
+    awaitsRepair?: boolean | null;
     part: OfferPart | null;
     wave: number | null;
     sinceMs: number;

@@ -75,13 +75,21 @@ export type WalkFacts = {
   broughtConfig: Brought | null;
 };
 
+const hasFailed = ({ phase }: HostAttempt): boolean => phase === "failed" || phase === "rolled_back";
+
 /**
  * The attempt that describes the host now: one in progress, else one pending in an active rollout, else the most recent.
+ * A catch-up does not hide a failure in an active rollout, unless it has failed too.
  */
 export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | undefined {
   const open = attempts.filter(({ finishedMs }) => finishedMs === null);
   const live = open.find(({ phase }) => phase !== "pending") ?? open.find(({ state }) => !isFinalState(state));
-  return live ?? attempts.toSorted((a, b) => b.sinceMs - a.sinceMs)[0];
+  const recent = attempts.toSorted((a, b) => b.sinceMs - a.sinceMs);
+  const last = recent.find((it) => it.kind === "change" || hasFailed(it));
+  return (
+    live ??
+    (last !== undefined && hasFailed(last) && last.kind === "change" && !isFinalState(last.state) ? last : recent[0])
+  );
 }
 
 /** The latest forward attempt that updated the host to this version. Undefined if none is on record. */

@@ -82,14 +82,14 @@ async function refillWaves(tx: Db, { fleet, n }: RolloutRow): Promise<void> {
 }
 
 /**
- * Cancels just-retried catch-up attempts if Git's state is not the last known good state, or has another version. Only
+ * Cancels just-retried catch-up attempts if Git's state is not the last known good state, or differs from their goal. Only
  * the planner then knows what each host should get, and it plans cancelled hosts again.
  */
 export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): Promise<void> {
   const { rows } = await tx.query<{ host: string }>(
     `select host from attempts a where fleet = $1 and n = 0 and phase = 'pending' and since = $2
         and (exists (select from targets t join wanted w using (host)
-            where (t.fleet, t.n, t.host) = (a.fleet, a.n, a.host) and t.to_version <> w.version)
+            where (t.fleet, t.n, t.host) = (a.fleet, a.n, a.host) and (t.to_version <> w.version or t.to_config_hash <> w.config_hash))
           or exists (select from fleets where name = $1 and (held is not null or change_key <> planned_key))
           or exists (select from rollouts where fleet = $1 and n > 0 and next_fleet_n is null and finished_at is null))`,
     [fleet, now],

@@ -161,7 +161,7 @@ export type AttemptView = {
   fallbackConfig?: string | null;
   intent?: Intent | null;
   stepBack?: StepBack | null;
-  awaitsRoom?: boolean | null;
+  awaitsRepair?: boolean | null;
 };
 export type TargetView = {
   host: string;
@@ -318,7 +318,8 @@ function summary(row: RolloutRow, all: Counts): RolloutSummary {
 /**
  * Targets that a retry could help: the host exists, is still in this fleet, and may make the change. A catch-up keeps
  * all past hosts, so its targets must also match the desired state, or the last known good one while a change is
- * blocked. A step back that met a full disk matches neither, and counts until the host has a later attempt.
+ * blocked. A step back that met a full disk matches neither, and counts until the host has a later attempt. A first
+ * configuration counts until the host has one, because it differs from the desired one while a rollout is open.
  * `a`: the attempt, `t`: its target.
  */
 export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'version_not_semver', 'render_failed')
@@ -326,15 +327,22 @@ export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'd
   and (t.n > 0 or exists (select from wanted w join fleets f on f.name = w.fleet where w.host = t.host and w.fleet = t.fleet
     and ((t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.baseline->>'version'))
         and (t.to_config_hash is null or t.to_config_hash = w.config_hash or f.held is not null)
+      or t.first_config and (select applied_config_hash is null from agents where uid = a.host)
       or a.failure_class = 'disk_full' and t.to_version <> w.version
         and not exists (select from attempts b where b.host = a.host and b.since > a.finished_at))))`;
 
 /**
- * SQL: the server refused catch-up attempt `a` for a full disk, so it is retried once the host has room. An updater can
- * also run out of room on a disk that it does not report as full, and such a retry would fail again and again.
+ * SQL: the server refused catch-up attempt `a` of target `t` before sending it, and retries it once the host reports
+ * that the cause is gone. An updater can also run out of room on a disk that it does not report as full, and such a
+ * retry would fail again and again.
  */
-export const AWAITS_ROOM = `(a.n = 0 and a.failure_class = 'disk_full' and a.intent is distinct from 'rollback'
-  and (select bool_or(has_full_disk) from offers o where (o.fleet, o.n, o.host, o.attempt) = (a.fleet, a.n, a.host, a.attempt)))`;
+export const AWAITS_REPAIR = `a.n = 0 and a.failure_class in ('unresolved_reference', 'disk_full') and not a.is_replaced and a.finished_at is not null
+  and case a.failure_class when 'disk_full' then a.intent is distinct from 'rollback' and (select bool_or(has_full_disk) from offers o
+    where (o.fleet, o.n, o.host, o.attempt) = (a.fleet, a.n, a.host, a.attempt)) else t.first_config end
+  and ${MAY_RETRY} and (select t.to_config_hash is null or remote_config_hash is distinct from t.to_config_hash from agents where uid = a.host)
+  and (select bool_or(b.offered_at > a.finished_at and b.failure_class is distinct from a.failure_class)
+    from attempts b where b.host = a.host) is not true
+  and (select ending is null and finished_at is null from rollouts where fleet = a.fleet and n = 0)`;
 
 /** Targets whose host may have the change, or an unfinished earlier one. `a`: the current attempt, `t`: its target. */
 export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
@@ -411,7 +419,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
             'phase', a.phase, 'part', a.part, 'since', a.since, 'progressAt', a.progress_at,
             'deadlineAt', a.deadline_at, 'notBefore', a.not_before, 'offeredAt', a.offered_at, 'healthFrom', a.health_from,
             'steps', a.steps, 'paired', a.paired, 'intent', a.intent, 'stepBack', a.step_back, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
-            'awaitsRoom', ${AWAITS_ROOM}, 'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
+            'awaitsRepair', ${AWAITS_REPAIR}, 'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
             'handover', (select jsonb_build_object('type', j.type, 'executor', j.executor, 'job', j.external_id,
                 'status', j.external_status, 'state', h.state, 'error', coalesce(h.error_message, j.error_message, ''))
               from offers o join executor_jobs j on j.id = o.job join executor_targets h on h.job = j.id and h.host = o.host
