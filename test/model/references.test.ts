@@ -356,9 +356,20 @@ test("the catch-up continues once the disk has room, after a later change was re
   await world.commit({ batch: 103 });
   await sweep();
   await accept("rollback");
+  expect((await world.explain(first)).next).not.toBeNull();
   await report(first);
   await sweep();
   expect(count({ batch: 102 })).toBe(2);
+});
+
+test("a host's failure is not advised a retry once its rollout is rolled back", async () => {
+  await world.commit({});
+  await reportFullDisk(first);
+  await world.commit({ batch: 102 });
+  await sweep();
+  expect((await world.explain(first)).todo).toContain("retry");
+  await accept("rollback");
+  expect((await world.explain(first)).todo).not.toContain("retry");
 });
 
 test("the automatic retry after a full disk waits for the end of a freeze", async () => {

@@ -20,6 +20,12 @@ export const mayOf =
     !retriesRollback(view, { control }) &&
     checkControl(view, { control, principal: "", reason: "advised", via: "api" }).do === "apply";
 
+/** For advice about hosts. After a rollback, a retry for one host would give every host the change again. */
+export const mayForHosts =
+  (view: ControlView): May =>
+  (control) =>
+    !(control === "retry" && view.ending === "rollback") && mayOf(view)(control);
+
 /** The recommended controls for a rollout that waits for an operator. Empty if the rollout needs no action. */
 export const adviseControls = (view: ControlView): ControlName[] => candidatesOf(view).filter(mayOf(view));
 

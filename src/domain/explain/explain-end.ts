@@ -60,12 +60,14 @@ function describeFailure(at: Situation): Explained {
   const { attempt } = at;
   const cause = textOf(at);
   // Release 0.1.0 also stored a failed rollback as `rolled_back`.
-  const what =
+  const outcome =
     attempt.phase === "rolled_back" && attempt.direction === "forward"
       ? `the update failed and the host rolled back to ${revertedText(at)}: ${cause}`
       : attempt.failureClass === "rollback_failed" && attempt.direction === "forward"
         ? `the update failed, and so did the rollback: ${cause}`
         : `${failureText(at)}: ${cause}`;
+  const isUndone = attempt.direction === "forward" && at.rollout.ending === "rollback";
+  const what = isUndone ? `${outcome}; the rollout has been rolled back` : outcome;
   const { code, failureClass, error } = attempt;
   if (failureClass === "unresolved_reference") return { what, ...afterUnresolved(at) };
   if (attempt.awaitsRepair === true) {

@@ -77,19 +77,22 @@ export type WalkFacts = {
 
 const hasFailed = ({ phase }: HostAttempt): boolean => phase === "failed" || phase === "rolled_back";
 
-/**
- * The attempt that describes the host now: one in progress, else one pending in an active rollout, else the most recent.
- * A catch-up does not hide a failure in an active rollout, unless it has failed too.
- */
+/** The attempt that describes the host now: one in progress, else one pending in an active rollout, else a finished one. */
 export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | undefined {
   const open = attempts.filter(({ finishedMs }) => finishedMs === null);
   const live = open.find(({ phase }) => phase !== "pending") ?? open.find(({ state }) => !isFinalState(state));
-  const recent = attempts.toSorted((a, b) => b.sinceMs - a.sinceMs);
-  const last = recent.find((it) => it.kind === "change" || hasFailed(it));
-  return (
-    live ??
-    (last !== undefined && hasFailed(last) && last.kind === "change" && !isFinalState(last.state) ? last : recent[0])
-  );
+  return live ?? mostTelling(attempts.toSorted((a, b) => b.sinceMs - a.sinceMs));
+}
+
+/** The most recent attempt, unless an earlier failure is what still keeps the host from its goal. */
+function mostTelling(recent: readonly HostAttempt[]): HostAttempt | undefined {
+  const [last, before] = recent.filter((it) => it.kind === "change" || hasFailed(it));
+  if (last?.kind !== "change" || !hasFailed(last)) return recent[0];
+  if (!isFinalState(last.state)) return last;
+  const isUndone = last === recent[0] && last.state === "rolled_back" && last.direction === "forward";
+  return isUndone && before === recent[1] && before?.kind === "catch_up" && before.failureClass === last.failureClass
+    ? before
+    : recent[0];
 }
 
 /** The latest forward attempt that updated the host to this version. Undefined if none is on record. */
