@@ -229,6 +229,16 @@ test("a catch-up keeps a step back that a full disk has refused, so the fix can 
   expect([sent, host.version]).toEqual([["0.162.0", "0.160.0", "0.163.0", "0.160.0"], "0.160.0"]);
 });
 
+test("an operator's retry of the catch-up also keeps the refused step back", async () => {
+  const host = await refuseLateStepBack();
+  await report(host);
+  await accept("retry", { on: world.catchUp });
+  await sweep();
+  await accept("rollback");
+  const sent = world.receipts.flatMap((it) => (it.host === host ? (it.version ?? []) : []));
+  expect([sent, host.version]).toEqual([["0.162.0", "0.160.0", "0.163.0", "0.160.0"], "0.160.0"]);
+});
+
 test("a retry of the catch-up does not hide a host's later failure behind its refused step back", async () => {
   const host = await refuseLateStepBack();
   await world.commit({ version: "0.164.0" });

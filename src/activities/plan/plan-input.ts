@@ -1,4 +1,5 @@
 /** Reads all planner input for a set of fleets at once. The plan preview uses the same input. */
+import { isFailedPhase } from "../../domain/rollout/phases.ts";
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import { hasNewInventory, isRedefined } from "../../domain/commit/fleet-inputs.ts";
 import { forgetAfterMsOf } from "../../domain/fleet/ephemeral.ts";
@@ -293,8 +294,7 @@ function toPlanHost(
   >,
 ): PlanHost {
   const isSame = (to: string | null, wanted: string | null): boolean => to === null || to === wanted;
-  const hasEndedBadly =
-    last !== null && last.direction === "forward" && (last.phase === "failed" || last.phase === "rolled_back");
+  const hasEndedBadly = last !== null && last.direction === "forward" && isFailedPhase(last.phase);
   return {
     uid: agent.uid,
     hostName: agent.hostName,

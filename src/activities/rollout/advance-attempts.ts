@@ -6,7 +6,7 @@ import { describeThreshold } from "../../domain/rollout/threshold.ts";
 import { evaluateAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
 import type { Evidence } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { nextEvaluationMs } from "../../domain/rollout/attempt/next-evaluation.ts";
-import { isFinalState, isInFlight } from "../../domain/rollout/phases.ts";
+import { isFailedPhase, isFinalState, isInFlight } from "../../domain/rollout/phases.ts";
 import { applyMoves, hostsInFlight, readInFlight, type InFlight, type Move } from "../../store/rollout/attempts.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { batchTransaction, type Db, type Pool } from "../../store/database.ts";
@@ -85,7 +85,7 @@ async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now:
     applied = await applyMoves(tx, row.fleet, row.n, moves, now);
     const failing = applied.flatMap((move) => (isNewFailure(move) ? move.from.host : []));
     await recordHosts(tx, row, "failure", failing, now);
-    const failed = applied.filter(({ to }) => to.phase === "failed" || to.phase === "rolled_back");
+    const failed = applied.filter(({ to }) => isFailedPhase(to.phase));
     // The rollback itself has ended, and a catch-up does not count these failures.
     const late =
       row.kind === "catch_up"

@@ -67,7 +67,8 @@ function describeFailure(at: Situation): Explained {
         ? `the update failed, and so did the rollback: ${cause}`
         : `${failureText(at)}: ${cause}`;
   const isUndone = attempt.direction === "forward" && at.rollout.ending === "rollback";
-  const what = isUndone ? `${outcome}; the rollout has been rolled back` : outcome;
+  const undoing = isFinalState(at.rollout.state) ? "has been" : "is being";
+  const what = isUndone ? `${outcome}; the rollout ${undoing} rolled back` : outcome;
   const { code, failureClass, error } = attempt;
   if (failureClass === "unresolved_reference") return { what, ...afterUnresolved(at) };
   if (attempt.awaitsRepair === true) {

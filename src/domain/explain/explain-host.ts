@@ -12,7 +12,7 @@ import { BRING_BACK, isTargetCode, retryOrCommit, textOfCode } from "./explain-a
 import type { Explained } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
 import { explainWatched } from "./explain-watched.ts";
-import { isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
+import { isFailedPhase, isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
 import type { HostVerdict, HostExplained } from "./host-verdict.ts";
 import { shortList } from "../plural.ts";
 
@@ -272,7 +272,7 @@ function ofWaiting(it: HostFacts): Cause {
 function ofEnd(it: HostFacts): Cause {
   const { target } = it;
   if (target === null) return undefined;
-  const hasFailed = target.phase === "failed" || target.phase === "rolled_back";
+  const hasFailed = isFailedPhase(target.phase);
   if (!isTowards(it, target.goal) && !(hasFailed && it.left?.code === "tried_before")) return undefined;
   if (hasFailed) return ofTarget(it, target, "failed");
   if (target.phase !== "cancelled" || (target.code !== null && ENDED_BY_OTHERS.includes(target.code))) return undefined;

@@ -6,7 +6,7 @@ import type { FailureClass } from "../brand.ts";
 import type { GitTrail, ObjectName } from "./explain-trail.ts";
 import { instantText } from "./explain-time.ts";
 import { formatTime } from "../format-time.ts";
-import { isFinalState, type Direction, type Phase, type RolloutState } from "../rollout/phases.ts";
+import { isFailedPhase, isFinalState, type Direction, type Phase, type RolloutState } from "../rollout/phases.ts";
 
 export const WALK_STEPS = [
   "running",
@@ -75,8 +75,6 @@ export type WalkFacts = {
   broughtConfig: Brought | null;
 };
 
-const hasFailed = ({ phase }: HostAttempt): boolean => phase === "failed" || phase === "rolled_back";
-
 /** The attempt that describes the host now: one in progress, else one pending in an active rollout, else a finished one. */
 export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | undefined {
   const open = attempts.filter(({ finishedMs }) => finishedMs === null);
@@ -86,8 +84,8 @@ export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | 
 
 /** The most recent attempt, unless an earlier failure is what still keeps the host from its goal. */
 function mostTelling(recent: readonly HostAttempt[]): HostAttempt | undefined {
-  const [last, before] = recent.filter((it) => it.kind === "change" || hasFailed(it));
-  if (last?.kind !== "change" || !hasFailed(last)) return recent[0];
+  const [last, before] = recent.filter((it) => it.kind === "change" || isFailedPhase(it.phase));
+  if (last?.kind !== "change" || !isFailedPhase(last.phase)) return recent[0];
   if (!isFinalState(last.state)) return last;
   const isUndone = last === recent[0] && last.state === "rolled_back" && last.direction === "forward";
   return isUndone && before === recent[1] && before?.kind === "catch_up" && before.failureClass === last.failureClass

@@ -21,6 +21,7 @@ export type OpenPhase = Exclude<Phase, FinalPhase>;
 export type InFlightPhase = Exclude<OpenPhase, "pending">;
 
 export const isFinalPhase = (phase: Phase): phase is FinalPhase => (FINAL_PHASES as readonly Phase[]).includes(phase);
+export const isFailedPhase = (phase: Phase): boolean => phase === "failed" || phase === "rolled_back";
 export const isInFlight = (phase: Phase): phase is InFlightPhase => phase !== "pending" && !isFinalPhase(phase);
 /** `counts` has only the phases that occur. */
 export const hasInFlight = (counts: Partial<Record<Phase, number>>): boolean =>
