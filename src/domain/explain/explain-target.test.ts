@@ -182,6 +182,10 @@ const CASES: [string, Situation][] = [
   ["package offered", at("offered", { attempt: { part: "package" } })],
   ["offered to a host that went away", at("offered", { attempt: { part: "package" }, host: AWAY })],
   ["configuration offered", at("offered", { target: config, attempt: { part: "config" } })],
+  [
+    "an offer that has not been sent",
+    { ...at("offered", { target: config, attempt: { part: "config" } }), admission: { is: "admitted" } },
+  ],
   ["downloading under a pause", at("downloading", pausedBy("operator", "ada", "disk alarm"))],
   ["installing after an abort", at("installing", { rollout: { state: "aborted" } })],
   [

@@ -31,13 +31,13 @@ const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
     (at.attempt.part === "config"
       ? flight(
           at,
-          `${goalText(at, "config")} was offered; the collector has not responded yet`,
+          offerText(at, "config", "the collector has not responded yet"),
           "the collector applies the configuration",
         )
       : (handedOver(at) ??
         flight(
           at,
-          `${goalText(at, "package")} was offered; the host's updater has not started yet`,
+          offerText(at, "package", "the host's updater has not started yet"),
           "the updater starts the download",
         ))),
   downloading: (at) =>
@@ -75,6 +75,12 @@ const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
   rolled_back: describeEnd,
   cancelled: describeEnd,
 };
+
+/** An offer can wait unsent, for a connection or for the host's check of its references and its disk. */
+const offerText = (at: Situation, part: "config" | "package", afterSending: string): string =>
+  at.admission === undefined
+    ? `${goalText(at, part)} was offered; ${afterSending}`
+    : `the offer of ${goalText(at, part)} has not been sent yet`;
 
 /** Explains an attempt that uses an external executor. Only the collector's own report confirms the install. */
 function handedOver(at: Situation): Explained | undefined {
