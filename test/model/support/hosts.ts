@@ -121,7 +121,6 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
       now: () => clock.tick(),
       onError: (error) => void errors.push(error),
     });
-  let delivery = startDelivery();
 
   async function report(uid: string, fields: Report): Promise<void> {
     Object.assign(agents.get(uid)?.record ?? {}, fields);
@@ -249,8 +248,6 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     bare,
     answer,
     setHealthy,
-    /** Discards the in-memory delivery state, as a restart of the API does. */
-    restartDelivery: (): void => void (delivery = startDelivery()),
 
     async add(name: string, installed: NewHost, isBare = false): Promise<Host> {
       const host: Host = {
@@ -335,7 +332,10 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     /** Runs the API's delivery for these offers, and returns what hosts received. */
     async receive(offers: readonly ShownOffer[]): Promise<Receipt[]> {
       const due = offers.filter(({ id, recipient }) => agents.get(recipient)?.connection?.sent?.offer !== id);
+      // A delivery that outlived this call would wake on a real timer, in the middle of a later step or test.
+      const delivery = startDelivery();
       await Promise.all(due.map(({ recipient }) => delivery.wake(recipient)));
+      await delivery.stop();
       if (errors.length > 0) throw errors[0];
       return inbox.splice(0).map(({ uid, offer: id, message }) => {
         const host = [...list, ...bare].find((one) => one.uid === uid || one.updaterUid === uid);

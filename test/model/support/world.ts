@@ -351,7 +351,6 @@ export class World {
   async restartServer(): Promise<void> {
     const hosts = this.hosts.filter(({ isConnected }) => isConnected);
     for (const host of hosts) await this.#hosts.setConnected(host, false);
-    this.#hosts.restartDelivery();
     this.observe({ is: "server restart", hosts });
     await this.restart();
   }
