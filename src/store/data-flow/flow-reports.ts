@@ -90,6 +90,8 @@ async function noteSkippedLines(db: Db, round: readonly ReceivedFlow[]): Promise
 /** The latest time at which the collector can have started. */
 const latestStartOf = ({ atMs, report }: ReceivedFlow): number | null =>
   "run" in report ? atMs - report.uptimeMs + START_SLACK_MS : null;
+/** This shows a restart even if the old collector's last report has arrived after it. */
+const isFirstOfRun = ({ report }: ReceivedFlow): boolean => "run" in report && report.uptimeMs <= report.windowMs;
 const latestStart = (host: string): string =>
   `((select jsonb_object($1::text[], $11::float8[]::text[]))->>${host}::text)::float8`;
 /** In most batches no collector has just started, and this saves looking up each host. */
@@ -173,7 +175,8 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
      ), facts as (
       select host, case delivery when 'stalled' then active end as active,
         coalesce(was.has_changed, stopped) as "hasChanged", was.queued_at is not null as "wasQueued",
-        (l.rates is not null and (was.rates is null or was.at < ${LATEST_OF_ALL} and ${msOf("was.at")} < ${latestStart("host")}) and samples > 1) as "mayBeNew",
+        (l.rates is not null and (was.rates is null or host = any($15::uuid[])
+          or was.at < ${LATEST_OF_ALL} and ${msOf("was.at")} < ${latestStart("host")}) and samples > 1) as "mayBeNew",
         case when silence is null and received_at is not null and quiet_ms >= ${SILENCE.minQuietMs} then jsonb_build_object(
           'sinceMs', ${msOf("received_at")}, 'quietMs', quiet_ms, 'pauseMs', pause_ms, 'reports', received_count, 'rate', received_rate) end as quiet
        from latest l left join lateral (select b.queued_at, b.at, b.rates, l.stopped <> ${isNotDelivering("b", "b.at")}
@@ -183,12 +186,12 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Sto
      select to_json(array(select (select fleet from wanted w where w.host = r.host) from unnest($1) with ordinality r(host, i) order by i)) as fleets,
         (select coalesce(jsonb_agg(to_jsonb(f) || jsonb_build_object('fleet', (select fleet from wanted w where w.host = f.host))), '[]')
           from facts f where "hasChanged" or active is not null or quiet is not null or "mayBeNew") as notable`,
-    [reports.map(({ host }) => host), ...columnsOf(reports)],
+    [reports.map(({ host }) => host), ...columnsOf(reports), reports.filter(isFirstOfRun).map(({ host }) => host)],
   );
   return rows[0] ?? { fleets: [], notable: [] };
 }
 
-/** The parameters of `storeRound` from the second on. */
+/** The parameters of `storeRound` from $2 to $14. */
 function columnsOf(reports: readonly ReceivedFlow[]): (Buffer | string)[] {
   const active = activeIn(reports);
   const found = reports.map(({ report }) => findInReport(report));

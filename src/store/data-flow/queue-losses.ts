@@ -59,14 +59,15 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
   const lastAt = samples.findLastIndex(({ run }) => run !== latest?.run);
   const [last, after] = [samples[lastAt], samples[lastAt + 1]];
   if (last === undefined || after === undefined || after !== latest) return;
-  const offers = await findOffers(db, host, restartTimes(last, collectorStartMs(after)));
+  const before = samples.filter(({ run }) => run === last.run);
+  const offers = await findOffers(db, host, restartTimes(before, collectorStartMs(after)));
   for (const [at, offer] of offers.entries()) {
     const yaml = offer.config?.toString("utf8");
     const { outputs, keepers } = topologyOf(parseRendered(yaml ?? ""));
     const next = offer.next === null ? keepers : keepersOf(parseRendered(offer.next.toString("utf8")));
     const abandoned = abandonedState(keepers, next);
     const queues = lostQueues({
-      before: at === 0 ? samples.filter(({ run }) => run === last.run) : [],
+      before: at === 0 ? before : [],
       after,
       stopMs: offer.stopMs,
       structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
