@@ -176,7 +176,7 @@ export const WAITS = {
   },
   removal: {
     message:
-      "the change removes a receiver, exporter or connector that has traffic, abandons stored state, or may merge metric series, which a user must confirm",
+      "the change removes a receiver, exporter or connector that has traffic, abandons stored state, or may merge metric series or split traces, which a user must confirm",
     applies: queued((it) => isChecked(it) && it.queue.awaitsConfirmation),
     stopsQueue: true,
   },
