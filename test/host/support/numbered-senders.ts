@@ -42,11 +42,15 @@ async function send(): Promise<Sent> {
   return { accepted: await Promise.all(answers) };
 }
 
-function rotate(compresses: boolean): void {
-  renameSync(file, `${file}.1`);
-  if (!compresses) return;
-  writeFileSync(`${file}.1.gz`, gzipSync(readFileSync(`${file}.1`)));
-  rmSync(`${file}.1`);
+/** As in logrotate's usual settings. With one, the restart after the updater's second restart would delete unread lines. */
+const KEPT_FILES = 4;
+
+function rotate(earlierRotations: number): void {
+  const rotated = `${file}.${(earlierRotations % KEPT_FILES) + 1}`;
+  renameSync(file, rotated);
+  if (earlierRotations % 2 === 1) return;
+  writeFileSync(`${rotated}.gz`, gzipSync(readFileSync(rotated)));
+  rmSync(rotated);
 }
 
 async function watchPort(): Promise<void> {
@@ -60,7 +64,7 @@ async function watchPort(): Promise<void> {
     );
     socket.destroy();
     if (isOpen && fromMs !== undefined) process.send?.({ fromMs, toMs: Date.now() } satisfies Closure);
-    if (!isOpen && fromMs === undefined && existsSync(file)) rotate(rotations++ % 2 === 0);
+    if (!isOpen && fromMs === undefined && existsSync(file)) rotate(rotations++);
     fromMs = isOpen ? undefined : (fromMs ?? Date.now());
     await delay(everyMs / 4);
   }
