@@ -39,7 +39,7 @@ describe.skipIf(cannotBoot).concurrent("a host with a full disk", () => {
     expect(target?.attempts).toMatchObject([{ phase: "failed", failureClass: "disk_full" }]);
     expect(await collectorPid(host)).toBe(pid);
     await free(host);
-    await operator(`myrctl retry no-room/${rollout.n} --reason test`);
+    await fleet.control(rollout, "retry");
     await settled(host, FIRST);
 
     // On ext4, root can fill a disk so far that releasing the reserve gives the supervisor no room.

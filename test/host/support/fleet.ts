@@ -1,4 +1,5 @@
 /** A fleet of one host, with a blueprint and a rollout policy of its own. All four have the same name. */
+import { randomUUID } from "node:crypto";
 import type { z } from "zod";
 import { stringify } from "yaml";
 import type { rolloutDetail, rolloutPage, targetPage } from "../../../src/domain/api-schemas/rollout.ts";
@@ -94,8 +95,13 @@ export function openFleet(name: string): Fleet {
   };
   const control: Fleet["control"] = async ({ n, since }, action) => {
     const path = `/rollouts/${name}/${n}`;
-    await api(`${path}/${action}`, "POST", { reason: "host test" });
-
+    const key = { "idempotency-key": randomUUID() };
+    // On a busy machine, the worker can miss the deadline. The manual says to repeat the request with the same key.
+    await until(`${action} of ${name}/${n} is answered`, () =>
+      api<object>(`${path}/${action}`, "POST", { reason: "host test" }, key).catch((error: unknown) => {
+        if (!String(error).includes("control_unanswered")) throw error;
+      }),
+    );
     await until(`${action} of ${name}/${n} starts`, async () => (await api<Rollout>(path)).since !== since);
     return await outcome(n);
   };

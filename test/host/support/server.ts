@@ -26,11 +26,11 @@ export function until<T>(
 }
 
 /** Calls `/api/v1` + `path` as an admin; throws unless the status is 2xx. */
-export async function api<T>(path: string, method = "GET", body?: object): Promise<T> {
+export async function api<T>(path: string, method = "GET", body?: object, more: object = {}): Promise<T> {
   const { url, adminToken } = site().installation;
   const response = await fetch(`${url}/api/v1${path}`, {
     method,
-    headers: { authorization: `Bearer ${adminToken}`, ...(body && { "content-type": "application/json" }) },
+    headers: { authorization: `Bearer ${adminToken}`, ...(body && { "content-type": "application/json" }), ...more },
     ...(body && { body: JSON.stringify(body) }),
   });
   if (!response.ok) throw new Error(`${method} ${path} answered ${response.status}: ${await response.text()}`);
