@@ -8,7 +8,6 @@ import { showRolloutLoss } from "../../src/api/views/show-queue-loss.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import { findStalled, showStall } from "../../src/api/views/show-stall.ts";
 import type { FlowSummary } from "../../src/domain/data-flow/summary.ts";
-import { readFlowSamples, storeFlowReports } from "../../src/store/data-flow/flow-reports.ts";
 import { readHostLosses } from "../../src/store/data-flow/queue-losses.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 
@@ -57,22 +56,6 @@ test("the wait ends after 30 minutes, and the rollout and the host report the lo
   const changed = world.hosts.filter(({ config }) => config?.batch === NEW.batch);
   expect((await showRolloutLoss(database.pool, must(world.newest))).queueLoss).toMatchObject({ hosts: changed.length });
   expect((await world.explain(must(changed[0]))).queueLoss).toMatchObject({ hosts: 1, isCertain: true });
-});
-
-test("the lost queue is reported if the old collector's last report arrives after the restart", async () => {
-  for (let at = 0; at < 40 && count(NEW) === 0; at += 1) await world.wait(1);
-  const host = must(world.hosts.find(({ config }) => config?.batch === NEW.batch));
-  const last = must((await readFlowSamples(database.pool, [host.uid], 0)).get(host.uid)?.at(-1));
-  const delayMs = 20_000;
-  const reports = [
-    { ...last, uptimeMs: last.uptimeMs + 5_000, windowMs: 5_000 },
-    { ...last, run: "next", uptimeMs: 5_000, windowMs: 5_000 },
-  ];
-  await storeFlowReports(
-    database.pool,
-    reports.map((report, at) => ({ host: host.uid, atMs: host.startedMs + delayMs + at, report })),
-  );
-  expect(await readHostLosses(database.pool, host.uid)).toMatchObject([{ cause: "change" }]);
 });
 
 const loss = async () => (await showRolloutLoss(database.pool, must(world.newest))).queueLoss;

@@ -136,11 +136,14 @@ function lostQueue(exporter: ExporterFlow, restart: Restart): LostQueue | undefi
   if (last === undefined || ((output?.isPersistent ?? isDraining(exporter, restart)) && !isOnDisk)) return undefined;
   const startMs = collectorStartMs(after);
   const stopMs = restart.stopMs ?? Math.max(last.atMs, startMs - GRACE_MS);
-  const wasKilled = startMs - stopMs >= 0.9 * GRACE_MS;
+  const isKillAt = (endMs: number): boolean => endMs - stopMs >= 0.9 * GRACE_MS;
+  // The start seems too late if its report was delayed, and the updater's figure too early if a report was dropped.
+  const mayBeKilled = isKillAt(startMs);
+  const wasKilled = mayBeKilled && isKillAt(last.atMs + (after.unmeasuredMs ?? Infinity));
   if (isStalled(exporter) && !hasLasted(exporter, before, output?.flushMs ?? 0)) return undefined;
   // A collector whose exports succeed exits early only with an empty queue, unless that is on disk.
-  if (!isOnDisk && !isStalled(exporter) && !wasKilled && exporter.failed === 0 && exporter.error === undefined)
-    return undefined;
+  const mayDrain = !isOnDisk && !isStalled(exporter) && exporter.failed === 0 && exporter.error === undefined;
+  if (mayDrain && !mayBeKilled) return undefined;
   const items = itemsLeft(exporter, last, { ...restart, stopMs }, isOnDisk ? 0 : GRACE_MS);
   if (items !== null && items <= 0) return undefined;
   const next = find(after.exporters, exporter);
@@ -151,7 +154,7 @@ function lostQueue(exporter: ExporterFlow, restart: Restart): LostQueue | undefi
     exporter: exporter.id,
     signal: exporter.signal,
     items,
-    isCertain: isSeen && output !== undefined,
+    isCertain: isSeen && output !== undefined && (wasKilled || !mayDrain),
     ...(isOnDisk && { isOnDisk }),
   };
 }

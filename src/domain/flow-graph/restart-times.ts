@@ -1,5 +1,5 @@
 /** When a collector was restarted, as far as its samples show. The offers of that time have caused the restart. */
-import { collectorStartMs, type FlowSample } from "../data-flow/summary.ts";
+import { collectorStartMs, FLOW_TIMING, type FlowSample } from "../data-flow/summary.ts";
 
 /** The old collector started at `previousMs`, and still ran at `seenMs`. The new one started at `startMs`. */
 export type RestartTimes = { previousMs: number; seenMs: number; startMs: number };
@@ -9,14 +9,11 @@ export const START_SLACK_MS = 2_000;
 /** The supervisor kills a collector that has not stopped after this time. Until then, the collector sends on. */
 export const GRACE_MS = 10_000;
 
-/** `earlier`: the samples from before the restart that are still stored, oldest first. */
-export function restartTimes(earlier: readonly FlowSample[], startMs: number): RestartTimes {
-  const last = earlier.at(-1);
-  if (last === undefined) return { previousMs: 0, seenMs: startMs - GRACE_MS, startMs };
-  // The last report can arrive after the restart, so the run's quickest report gives the times.
-  const previousMs = Math.min(...earlier.filter(({ run }) => run === last.run).map(collectorStartMs));
-  return { previousMs, seenMs: previousMs + last.uptimeMs, startMs };
-}
+/** `last`: the old collector's last sample, if that is still stored. `inOrder` leaves it up to one fast interval late. */
+export const restartTimes = (last: FlowSample | undefined, startMs: number): RestartTimes =>
+  last === undefined
+    ? { previousMs: 0, seenMs: startMs - GRACE_MS, startMs }
+    : { previousMs: collectorStartMs(last), seenMs: last.atMs - FLOW_TIMING.fastEveryMs, startMs };
 
 /** The restarts that may have skipped lines, according to the last of `samples`. Other restarts can have followed them. */
 export function skippingRestarts(samples: readonly FlowSample[]): RestartTimes[] {
@@ -27,6 +24,6 @@ export function skippingRestarts(samples: readonly FlowSample[]): RestartTimes[]
     // Runs cannot tell the collectors apart, because a new updater begins one too.
     const isEarlier = (it: FlowSample): boolean =>
       collectorStartMs(it) < startMs - START_SLACK_MS && it.atMs < startMs + START_SLACK_MS;
-    return restartTimes(samples.filter(isEarlier), startMs);
+    return restartTimes(samples.findLast(isEarlier), startMs);
   });
 }

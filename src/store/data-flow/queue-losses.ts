@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { abandonedState, continuesReading, keepersOf, queueFilesOf } from "../../domain/collector/stored-state.ts";
 import { drainingIn } from "../../domain/data-flow/gate/flow-change.ts";
+import { inOrder } from "../../domain/data-flow/ledger.ts";
 import { collectorStartMs, type FlowSample } from "../../domain/data-flow/summary.ts";
 import { topologyOf } from "../../domain/data-flow/topology.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
@@ -32,6 +33,8 @@ type Offer = RolloutName & {
   id: string;
   hostName: string;
   cause: RestartCause;
+  /** The offer had started the collector, and the updater has stopped it to roll back. */
+  isUndone: boolean;
   stopMs: number | null;
   config: Buffer | null;
   next: Buffer | null;
@@ -53,21 +56,21 @@ export async function findHostsWithStorage(db: Db, hosts: readonly string[], atM
   return rows.map(({ host }) => host);
 }
 
-/** `samples`: the host's stored samples, oldest first, of which the last is the first of a new collector. */
-export async function recordQueueLoss(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
+/** `stored`: the host's samples, oldest first, of which the last is the first of a new collector. */
+export async function recordQueueLoss(db: Db, host: string, stored: readonly FlowSample[]): Promise<void> {
+  const { samples } = inOrder(stored);
   const latest = samples.at(-1);
   const lastAt = samples.findLastIndex(({ run }) => run !== latest?.run);
   const [last, after] = [samples[lastAt], samples[lastAt + 1]];
   if (last === undefined || after === undefined || after !== latest) return;
-  const before = samples.filter(({ run }) => run === last.run);
-  const offers = await findOffers(db, host, restartTimes(before, collectorStartMs(after)));
+  const offers = await findOffers(db, host, restartTimes(last, collectorStartMs(after)));
   for (const [at, offer] of offers.entries()) {
     const yaml = offer.config?.toString("utf8");
     const { outputs, keepers } = topologyOf(parseRendered(yaml ?? ""));
     const next = offer.next === null ? keepers : keepersOf(parseRendered(offer.next.toString("utf8")));
     const abandoned = abandonedState(keepers, next);
     const queues = lostQueues({
-      before: at === 0 ? before : [],
+      before: at === 0 ? samples.filter(({ run }) => run === last.run) : [],
       after,
       stopMs: offer.stopMs,
       structure: yaml === undefined ? NO_STRUCTURE : structureOf(yaml, ""),
@@ -75,7 +78,11 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
       draining: drainingIn(keepers),
       abandoned,
       continuesReading: continuesReading(keepers, next),
-      canSend: offer.cause !== "change" && abandoned.length > 0 && (await findQueueSenders(db, [host])).has(host),
+      canSend:
+        offer.cause !== "change" &&
+        !offer.isUndone &&
+        abandoned.length > 0 &&
+        (await findQueueSenders(db, [host])).has(host),
     }).map((it) => ({
       ...it,
       // Opening the file again brings back only what is in it.
@@ -91,8 +98,9 @@ export async function recordQueueLoss(db: Db, host: string, samples: readonly Fl
   }
 }
 
-/** `samples`: the host's stored samples, oldest first, of which the last reports skipped lines. */
-export async function recordSkippedLines(db: Db, host: string, samples: readonly FlowSample[]): Promise<void> {
+/** `stored`: the host's samples, oldest first, of which the last reports skipped lines. */
+export async function recordSkippedLines(db: Db, host: string, stored: readonly FlowSample[]): Promise<void> {
+  const { samples } = inOrder(stored);
   const latest = samples.at(-1);
   const lines = latest === undefined ? [] : skippedLinesIn(latest);
   if (lines.length === 0) return;
@@ -134,26 +142,33 @@ async function insertLoss(db: Db, host: string, offer: Offer, queues: LostQueue[
 
 /**
  * The offers that reached the host between the two starts, and were open at or after the old collector's last report.
- * The first one stopped it. A later one stopped a collector that never reported.
+ * The first one stopped it. A later one stopped a collector that never reported. Without such an offer, the updater may
+ * have rolled back the one that had started the old collector.
  */
 async function findOffers(db: Db, host: string, { previousMs, seenMs, startMs }: RestartTimes): Promise<Offer[]> {
   const { rows } = await db.query<Offer>(
-    `select o.id, o.fleet, o.n, t.host_name as "hostName",
+    `select o.id, o.fleet, o.n, t.host_name as "hostName", undone as "isUndone",
         case when o.kind = 'config' then ${msOf("o.sent_at")} end as "stopMs",
-        case when o.direction = 'take_back' then 'revert'
+        case when o.direction = 'take_back' or undone then 'revert'
           when o.direction = 'back' or a.intent = 'rollback' then 'rollback' else 'change' end as cause,
-        (select body from configs where hash = case when t.to_config_hash is null then c.remote_config_hash
+        (select body from configs where hash = case when undone and o.config_hash is not null then o.config_hash
+          when t.to_config_hash is null then c.remote_config_hash
           when o.config_hash = t.to_config_hash or o.config_hash is null and o.direction = 'forward' then t.from_config_hash
           else t.to_config_hash end) as config,
-        (select body from configs where hash = o.config_hash) as next
+        (select body from configs where hash = case when undone and o.config_hash is not null then t.from_config_hash
+          else o.config_hash end) as next
        from attempts a join targets t using (fleet, n, host) join agents c on c.uid = a.host
          cross join lateral (select * from offers where (fleet, n, host, attempt) = (a.fleet, a.n, a.host, a.attempt) offset 0) o
+         cross join lateral (select o.opened_at < $2 as undone) u
       where a.host = $1 and coalesce(a.finished_at >= $3, true) and coalesce(o.closed_at >= $3, true)
-        and o.opened_at between $2 and $4 and (o.sent_at is not null or o.job is not null)
+        and o.opened_at <= $4 and (o.sent_at is not null or o.job is not null)
+        and (not undone or o.kind = 'package' and o.direction = 'forward' and a.phase in ('rolling_back', 'rolled_back'))
       order by o.opened_at, o.direction <> 'forward'`,
     [host, new Date(previousMs), new Date(seenMs), new Date(startMs + START_SLACK_MS)],
   );
-  return rows;
+  const later = rows.filter(({ isUndone }) => !isUndone);
+  // A new updater also begins a run.
+  return later.length === 0 && startMs > previousMs + START_SLACK_MS ? rows : later;
 }
 
 export type OfferLoss = HostLoss & RolloutName;

@@ -45,7 +45,9 @@ export function createFlowBuffer({ pool, now, onError }: Deps): FlowBuffer {
   return {
     add(updater, read) {
       const reports = pending.get(updater) ?? [];
-      pending.set(updater, [...reports.slice(1 - MAX_PENDING_PER_UPDATER), { atMs: now().getTime(), read }]);
+      // Delayed reports arrive together, and only their times keep them in order.
+      const atMs = Math.max(now().getTime(), (reports.at(-1)?.atMs ?? 0) + 1);
+      pending.set(updater, [...reports.slice(1 - MAX_PENDING_PER_UPDATER), { atMs, read }]);
       timer ??= setTimeout(flush, FLUSH_MS).unref();
     },
     async stop() {

@@ -1,0 +1,112 @@
+/** A restart's loss is reported for the offer that caused it, whenever the host's reports arrive. */
+import { beforeEach, expect, test } from "vitest";
+import { readHostLosses } from "../../src/store/data-flow/queue-losses.ts";
+import { useDatabase, type Database } from "./support/database.ts";
+import { helpersOf, must, REST } from "./support/examples.ts";
+import { ReportingHost } from "./support/reporting-host.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+let it: ReportingHost;
+useDatabase((found) => (database = found));
+const { accept } = helpersOf(() => world);
+const policy = { waves: [{ ...REST, bake: "30m" as const }] };
+const KILL_S = 10;
+const change = () => world.commit({ batch: 102, policy });
+const upgrade = () => world.commit({ version: "0.162.0", policy });
+const losses = () => readHostLosses(database.pool, it.host.uid);
+const ofNewest = (cause: string) => [{ n: must(world.newest).n, cause }];
+
+beforeEach(async () => {
+  world = await World.create(database, { hosts: 1, hasFlow: true });
+  await world.commit({ policy: { waves: [REST] } });
+  it = new ReportingHost(world, database.pool);
+  await it.run(720);
+});
+
+async function outage() {
+  it.backend = "down";
+  await it.run(180);
+}
+
+/** The last report before the restart and the first after it are both delayed. */
+async function takeWithLateReports(send: () => Promise<unknown>, stopSeconds: number) {
+  it.holdReports();
+  await it.run(10);
+  await it.take(send, stopSeconds);
+  await it.run(20);
+  await it.releaseReports();
+}
+
+test.each([
+  ["a configuration change", change],
+  ["an upgrade", upgrade],
+])("late reports show the queue that %s has lost", async (_, send) => {
+  await outage();
+  await takeWithLateReports(send, KILL_S);
+  expect(await losses()).toMatchObject(ofNewest("change"));
+});
+
+test("late reports show the queue that a rollback has lost", async () => {
+  await it.take(change, 1);
+  await it.run(120);
+  await outage();
+  await takeWithLateReports(() => accept("rollback"), KILL_S);
+  expect(await losses()).toMatchObject(ofNewest("rollback"));
+});
+
+test("late reports of an empty queue show no loss", async () => {
+  await takeWithLateReports(change, 1);
+  expect(await losses()).toEqual([]);
+});
+
+test("late reports do not make the loss of a queue certain that had time to drain", async () => {
+  await it.take(change, 1);
+  it.backend = "busy";
+  await it.run(300);
+  await takeWithLateReports(() => accept("rollback"), 2);
+  expect(await losses()).toMatchObject([{ queues: [{ isCertain: false }] }]);
+});
+
+test("late reports show skipped lines", async () => {
+  await it.take(change, 1);
+  await it.run(10);
+  const counts = { sent: 1, failed: 0, queueSize: 0, queueCapacity: 1_000 };
+  it.mark = (report) => ({
+    ...report,
+    skipAgesMs: [report.uptimeMs],
+    exporters: [...report.exporters, { id: "otlp", signal: "logs", ...counts, skippedLines: true }],
+  });
+  it.holdReports();
+  await it.run(30);
+  await it.releaseReports();
+  expect(await losses()).toMatchObject(ofNewest("change"));
+});
+
+test("after a machine was paused, a crash is not blamed on an update that never restarted the collector", async () => {
+  world.clock.advance(3_600_000);
+  await it.run(120);
+  it.host.cannotInstall = "0.162.0";
+  await upgrade();
+  await outage();
+  await it.restartCollector(0);
+  await it.run(130);
+  expect(await losses()).toEqual([]);
+});
+
+test.each([
+  ["is reported", () => it.restartCollector(KILL_S), ["revert"]],
+  ["needs a restart of the collector, not only of the updater", async () => it.restartUpdater(), []],
+])("the loss in an updater's own rollback %s", async (_, restart, causes) => {
+  it.host.behavior = "slow";
+  await upgrade();
+  await it.restartCollector(1);
+  it.backend = "down";
+  await it.run(60);
+  await restart();
+  it.host.cannotInstall = "0.162.0";
+  await world.setBehavior(it.host, "ok");
+  await it.run(30);
+  expect((await losses()).map(({ cause }) => cause)).toEqual(causes);
+});
