@@ -14,7 +14,10 @@ import { site } from "./site.ts";
 export type Agent = z.output<typeof agentDetail>;
 export type Explanation = z.output<typeof explanation>;
 
-/** `eventually` at a pace that costs little CPU, with patience for several hosts on two cores. */
+/**
+ * `eventually` at a pace that costs little CPU. One wait may span two installs with the default health check, which take
+ * 80 s on an idle machine and several times as long beside other hosts.
+ */
 export function until<T>(
   what: string,
   probe: () => Promise<T | undefined | false> | T | undefined | false,
@@ -22,7 +25,7 @@ export function until<T>(
 ): Promise<T> {
   let pauses = 0;
   const pause = (): Promise<void> => delay(Math.min(1_500, 250 * ++pauses));
-  return eventually(what, probe, 240_000, { pause, ...(explain && { explain }) });
+  return eventually(what, probe, 480_000, { pause, ...(explain && { explain }) });
 }
 
 /** Calls `/api/v1` + `path` as an admin; throws unless the status is 2xx. */
