@@ -28,19 +28,17 @@ test("every listed file exists and is listed once", () => {
   expect(files.filter((file, at) => !existsSync(join(ROOT, file)) || files.indexOf(file) !== at)).toEqual([]);
 });
 
-test("the first waiting tier starts if it fits the capacity or nothing runs, and only idle cores let another overtake it", () => {
-  const [alone, large, small] = [{ load: Infinity }, { load: CAPACITY - 0.5 }, { load: 0.5 }];
+test("the first waiting tier starts if nothing runs, and none joins another on busy cores", () => {
+  const [alone, small] = [{ load: Infinity }, { load: 0.5 }];
   expect(nextToStart([alone, small], [], false)).toBe(alone);
-  expect(nextToStart([small, alone], [large], false)).toBe(small);
-  expect(nextToStart([alone, small], [large], false)).toBeUndefined();
-  expect(nextToStart([alone, small], [large], true)).toBe(small);
-  expect(nextToStart([small], [large, small], false)).toBeUndefined();
+  expect(nextToStart([small], [small], false)).toBeUndefined();
 });
 
-test("idle cores make room for another tier, but not beside one that must run alone", () => {
-  const small = { load: 0.5 };
-  expect(nextToStart([small], [{ load: CAPACITY }], true)).toBe(small);
-  expect(nextToStart([small], [{ load: Infinity }], true)).toBeUndefined();
+test("idle cores start the first tier that fits the capacity, but none beside one that must run alone", () => {
+  const [alone, large, small] = [{ load: Infinity }, { load: CAPACITY - 0.5 }, { load: 0.5 }];
+  expect(nextToStart([alone, small], [large], true)).toBe(small);
+  expect(nextToStart([small], [large, small], true)).toBeUndefined();
+  expect(nextToStart([small], [alone], true)).toBeUndefined();
 });
 
 test("a tier of an exclusive group runs only beside others of that group, even on idle cores", () => {
@@ -49,7 +47,7 @@ test("a tier of an exclusive group runs only beside others of that group, even o
     { load: 1, exclusiveGroup: "nodes" },
   ];
   const small = { load: 0.5 };
-  expect(nextToStart([second, small], [first], false)).toBe(second);
+  expect(nextToStart([second, small], [first], true)).toBe(second);
   expect(nextToStart([small], [first], true)).toBeUndefined();
   expect(nextToStart([first], [small], true)).toBeUndefined();
 });
@@ -59,8 +57,8 @@ test("an optional tier does not overtake a required one", () => {
     { load: CAPACITY, isOptional: false },
     { load: 0.5, isOptional: true },
   ];
-  expect(nextToStart([optional, required], [{ load: CAPACITY, isOptional: false }], true)).toBeUndefined();
-  expect(nextToStart([optional], [{ load: 1, isOptional: false }], false)).toBe(optional);
+  expect(nextToStart([optional, required], [{ load: 1, isOptional: false }], true)).toBeUndefined();
+  expect(nextToStart([optional], [{ load: 1, isOptional: false }], true)).toBe(optional);
 });
 
 test("each turn requires another part, and offers the others after it, those of the first group first", () => {

@@ -157,12 +157,22 @@ function part(project: string, names: string): Part {
   return { project, files: names.split(" ").map((name) => `test/${project}/${name}.test.ts`) };
 }
 
+const HAS_TWO_CORES = availableParallelism() <= 2 && !MACHINE_SIZE.isSmall;
+/** The projects that start Temporal, whose idle threads spin. */
+const WITH_TEMPORAL = ["workflow", "integration", "e2e", "compat", "contract", "browser", "interop", "host"];
+/** On two busy cores, fewer threads and workers are faster: each worker loads the product and starts servers. */
+const onTwoCores = (name: string, workers?: number): Readonly<Record<string, string>> => ({
+  ...(HAS_TWO_CORES && WITH_TEMPORAL.includes(name) && { GOMAXPROCS: "1" }),
+  ...(HAS_TWO_CORES && workers !== undefined && { VITEST_MAX_WORKERS: String(workers) }),
+});
+
 const project = (name: string, load: number, ...args: string[]): Tier => ({
   run: { vitest: ["--project", name, ...args] },
   load,
   // The other projects pack or mount large files, so they use the disk.
   inMemory: ["unit", "workflow", "integration", "model", "compat"].includes(name),
   needs: NEEDS[name] ?? [],
+  env: onTwoCores(name, name === "integration" ? 2 : undefined),
 });
 /**
  * Defines the tier `NAME-system`, the project's late and slow parts, and `NAME-core` (the remaining files). The tier `NAME` has
@@ -182,11 +192,6 @@ function split(name: string, load: number, core: Partial<Tier> = {}): Record<str
     ...Object.fromEntries(parts.map(({ tier, files }) => [tier, project(name, load, ...files)])),
   };
 }
-/** On two busy cores, fewer are faster: each worker compiles the product again, and Temporal's idle threads spin. */
-const atMost = (workers: number): Partial<Tier> =>
-  availableParallelism() > 2 || MACHINE_SIZE.isSmall
-    ? {}
-    : { env: { VITEST_MAX_WORKERS: String(workers), GOMAXPROCS: "1" } };
 const inBox = (...files: string[]): Tier => ({
   ...project("containers", 1, ...files),
   wrapper: "test/containers/support/box.ts",
@@ -204,10 +209,10 @@ const chaos = (args: string, load: number): Tier => ({ run: { program: ["chaos/m
 
 export const TIERS: Readonly<Record<string, Tier>> = {
   check: { run: { program: ["scripts/check.ts", "--no-units"] }, load: 2 },
-  // The three tiers of `npm test` run side by side, so that unit tests use the time in which the others wait.
+  // The three tiers of `npm test` may run side by side, so that unit tests use the time in which the others wait.
   ...split("unit", 1.25, { load: 0.75 }),
-  ...split("workflow", 1, { load: 0.5, ...atMost(1) }),
-  ...split("integration", 1.75, { load: 1.25, ...atMost(3) }),
+  ...split("workflow", 1, { load: 0.5, env: onTwoCores("workflow", 1) }),
+  ...split("integration", 1.25, { env: onTwoCores("integration", 3) }),
   "unit-root": { ...project("unit", 1, ...ROOT_FILES), needs: ["root"] },
   "new-user-test": { run: { program: ["scripts/as-new-user.ts", "npm", "test"] }, load: Infinity },
   "own-tour": { ...project("e2e", 1, "test/e2e/tour.test.ts"), env: { TOUR_ACCOUNT: "own" } },
@@ -243,9 +248,9 @@ const REST = [
   "host-core",
   "workflow-system",
   "browser-core",
+  "integration-system",
   "unit-system",
   "scorecard",
-  "integration-system",
   "model-core",
   "contract-core",
   "unit-root",

@@ -1,7 +1,7 @@
 import { cpus } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 
-const WINDOW_MS = 15_000;
+const WINDOW_MS = 12_000;
 const IDLE_SHARE = 0.12;
 
 /** Watches the cores for a while, and resolves with whether they had time to spare. Does not keep the process alive. */

@@ -1,9 +1,7 @@
 /** Decides which test tier starts next. */
 
-/** In cores. Slightly more than the two of the reference machine, because every tier spends time waiting. */
-export const CAPACITY = 2.5;
-/** The capacity while the cores are idle, as when the running tiers wait for a gate or a download. */
-const IDLE_CAPACITY = 3.75;
+/** The most load that runs at once. The cores may be idle only for a moment, as when a tier waits for a download. */
+export const CAPACITY = 3.75;
 
 export type Scheduled = {
   /** Roughly how many cores the tier keeps busy. */
@@ -15,21 +13,21 @@ export type Scheduled = {
 };
 
 /**
- * The first waiting tier, if it fits beside the running ones or nothing runs. A later one may overtake it only while
- * the cores are idle. Otherwise the small tiers would all run first, and a long one would run alone at the end.
+ * The first waiting tier that fits beside the running ones. None joins them on busy cores: servers and hosts poll for as
+ * long as their tests take, so tests that share the cores need more CPU time, and miss their timeouts.
  */
 export function nextToStart<T extends Scheduled>(
   waiting: readonly T[],
   running: readonly T[],
   isIdle: boolean,
 ): T | undefined {
-  const free = (isIdle ? IDLE_CAPACITY : CAPACITY) - running.reduce((sum, tier) => sum + tier.load, 0);
   const required = waiting.filter(({ isOptional }) => isOptional !== true);
-  const candidates = (required.length > 0 ? required : waiting).slice(0, isIdle ? undefined : 1);
+  const candidates = required.length > 0 ? required : waiting;
+  if (running.length === 0) return candidates[0];
+  if (!isIdle) return undefined;
+  const free = CAPACITY - running.reduce((sum, tier) => sum + tier.load, 0);
   return candidates.find(
-    (tier) =>
-      running.length === 0 ||
-      (tier.load <= free && running.every(({ exclusiveGroup }) => exclusiveGroup === tier.exclusiveGroup)),
+    (tier) => tier.load <= free && running.every(({ exclusiveGroup }) => exclusiveGroup === tier.exclusiveGroup),
   );
 }
 

@@ -116,6 +116,7 @@ export async function goIn(module: string, args: readonly string[], os?: GoSyste
   const env = {
     ...process.env,
     ...memory,
+    GOMAXPROCS: undefined, // a tier limits its servers, not the build
     GOOS: os,
     CGO_ENABLED: "0",
     GOFLAGS: "-mod=readonly -buildvcs=false",
