@@ -61,7 +61,7 @@ for (let isIdle = false; !interrupted.signal.aborted;) {
   if (waiting.size === 0) break;
   const isFull = MACHINE_SIZE.isSmall && running.size > 0;
   const tier = isFull ? undefined : nextToStart([...waiting], [...running.keys()], isIdle);
-  if (tier === undefined) isIdle = (await Promise.race([...running.values(), areCoresIdle()])) === true;
+  if (tier === undefined) isIdle = (await Promise.race([...running.values(), areCoresIdle(running.size)])) === true;
   else {
     isIdle = false;
     waiting.delete(tier);
