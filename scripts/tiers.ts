@@ -158,7 +158,7 @@ function part(project: string, names: string): Part {
 }
 
 const HAS_TWO_CORES = availableParallelism() <= 2 && !MACHINE_SIZE.isSmall;
-/** The projects that start Temporal, whose idle threads spin. */
+/** The projects that start Temporal, whose idle threads spin. Their other Go programs inherit its limit of one thread. */
 const WITH_TEMPORAL = ["workflow", "integration", "e2e", "compat", "contract", "browser", "interop", "host"];
 /** On two busy cores, fewer threads and workers are faster: each worker loads the product and starts servers. */
 const onTwoCores = (name: string, workers?: number): Readonly<Record<string, string>> => ({
