@@ -9,7 +9,12 @@ import { atMostTimes, withoutTarget, type Figure } from "./report.ts";
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "..");
 
-const RELEASES: Readonly<Record<string, string>> = { "0.3.0": "bf7b3f0c", "0.4.0": "ddf5259c", "0.5.0": "899f6478" };
+const RELEASES: Readonly<Record<string, string>> = {
+  "0.3.0": "bf7b3f0c",
+  "0.4.0": "ddf5259c",
+  "0.5.0": "899f6478",
+  "0.6.0": "6aac98a8",
+};
 /** The largest ratios to a release. */
 const TARGETS = [
   { release: "0.5.0", name: /hosts: server CPU per host/, most: 1.1 },

@@ -13,7 +13,7 @@ const LOCK = 7_319_042;
  * Release 0.2 (migrations up to 0075) shipped as the first of this list. If it had its own entry, it would see the
  * schema of 0.3 as two releases ahead, and refuse to start.
  */
-export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3", "0.4", "0.5", "0.6"];
+export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3", "0.4", "0.5", "0.6", "0.7"];
 
 /**
  * Applies all pending migrations. Concurrent callers wait. Fails with `schema_too_new`, and changes nothing, if the

@@ -2,5 +2,5 @@ apiVersion: v2
 name: myriarch-collector
 description: OpenTelemetry Collectors whose configuration and version Myriarch rolls out
 type: application
-version: 0.6.0
+version: 0.7.0
 appVersion: "0.161.0"

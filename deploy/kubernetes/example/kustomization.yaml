@@ -5,7 +5,7 @@ namespace: myriarch
 resources: [../base, gateway.yaml]
 # components: [../uploads] # releases come by upload (../README.md)
 images:
-  - { name: myriarch, newName: registry.example.com/myriarch, newTag: 0.6.0 }
+  - { name: myriarch, newName: registry.example.com/myriarch, newTag: 0.7.0 }
 configMapGenerator:
   - name: myriarch-installation
     behavior: merge
