@@ -105,6 +105,7 @@ function rangeOf({ minimum, exclusiveMinimum, maximum }: Schema): string {
 function objectsBelow(path: string, field: Schema): [string, Schema][] {
   if (field.title === "selector") return [];
   if (field.properties !== undefined) return [[path, field]];
+  if (field.anyOf !== undefined) return field.anyOf.flatMap((it) => objectsBelow(path, it));
   if (field.items !== undefined) return objectsBelow(`${path}[]`, field.items);
   return typeof field.additionalProperties === "object"
     ? objectsBelow(`${path}.<name>`, field.additionalProperties)

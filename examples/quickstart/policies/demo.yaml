@@ -17,7 +17,7 @@ spec:
   maxConcurrent: "75%"
   healthWait: 2s
   # Reverts a host that delivers less telemetry after a change.
-  dataFlow: {window: 3s, maxWait: 1m, onNoEvidence: continue}
+  dataFlow: {window: 3s, maxWait: 1m}
   targetTimeout: 3m
   # No failures are allowed: the first one pauses the rollout.
   failureThreshold: {wave: 0}

@@ -4,6 +4,7 @@ import { describeClosed, redirectionOf } from "../../domain/flow-graph/closed-en
 import { unreadAfter } from "../../domain/flow-graph/links.ts";
 import { endpointsOf, linkWarnings } from "../../domain/flow-graph/reached-fleets.ts";
 import { findObject, fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts";
+import { gateOf } from "../../domain/gitops/kinds/data-flow.ts";
 import type { FleetPreview } from "../../domain/rollout/plan/preview.ts";
 import type { Db } from "../../store/database.ts";
 import { findAwaited } from "../../store/data-flow/closed-endpoints.ts";
@@ -42,7 +43,7 @@ export async function addLinkWarnings(
         ({ exporter, signal }) =>
           `${exporter} writes its ${signal} to a new topic, and a fleet that reads the old one does not follow in this plan`,
       ),
-      ...(policyOf(snapshot, fleet).spec.dataFlow === undefined ? [] : linkWarnings(endpointsOf(own, after))),
+      ...(gateOf(policyOf(snapshot, fleet).spec) === undefined ? [] : linkWarnings(endpointsOf(own, after))),
     ]);
     const { checked = 1, warnings = [] } = preview.dataFlow ?? {};
     if (messages.size > 0)

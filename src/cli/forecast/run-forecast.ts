@@ -12,6 +12,7 @@ import { knownSecrets } from "../../domain/gitops/known-secrets.ts";
 import { samePlain } from "../../domain/gitops/parse/plain-json.ts";
 import { findObject, fleets, policyOf } from "../../domain/gitops/snapshot.ts";
 import type { Verdict } from "../../domain/gitops/validate.ts";
+import { gateOf } from "../../domain/gitops/kinds/data-flow.ts";
 import { CannotTest } from "../../domain/pipeline-test/problem.ts";
 import { listText, plural } from "../../domain/plural.ts";
 import {
@@ -228,7 +229,7 @@ function sampleNotes({ files, tests }: Samples): Finding[] {
 
 /** The forecasts that the fleet's policy declares for this configuration. */
 function declaredFor(verdict: Verdict, fleet: Fleet, configuration: string): Forecast[] {
-  const { dataFlow } = policyOf(verdict, fleet).spec;
+  const dataFlow = gateOf(policyOf(verdict, fleet).spec);
   return dataFlow === undefined
     ? []
     : declaredForecasts({ ...freezeFlowPolicy(dataFlow), configuration }, fleet.name, []);
@@ -236,11 +237,11 @@ function declaredFor(verdict: Verdict, fleet: Fleet, configuration: string): For
 
 /** An entry applies to one change, so those of the older revision accept nothing. */
 function newAllowances(verdicts: Pair<Verdict>, fleet: Pair<Fleet>): Allowance[] {
-  const [was, is] = (["before", "after"] as const).map((it) => policyOf(verdicts[it], fleet[it]).spec.dataFlow);
+  const [was, is] = (["before", "after"] as const).map((it) => gateOf(policyOf(verdicts[it], fleet[it]).spec));
   return is === undefined ? [] : declaredAllowances(freezeFlowPolicy(is), fleet.after.name, was?.expected ?? []);
 }
 
 function adviceFor(verdict: Verdict, fleet: Fleet, { streams }: FleetForecast): Finding[] {
-  if (policyOf(verdict, fleet).spec.dataFlow === undefined || streams.every(({ items }) => items === null)) return [];
+  if (gateOf(policyOf(verdict, fleet).spec) === undefined || streams.every(({ items }) => items === null)) return [];
   return [{ code: UNDECLARED, message: "To have the canary check these figures, run `myrctl forecast --write`." }];
 }

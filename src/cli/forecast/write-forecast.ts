@@ -5,9 +5,9 @@ import { configurationKey } from "../../domain/forecast/configuration-key.ts";
 import { declarationsOf, withDeclarations } from "../../domain/forecast/declare.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
 import type { Fleet, GitObject } from "../../domain/gitops/kinds.ts";
-import type { Declaration } from "../../domain/gitops/kinds/data-flow.ts";
+import { gateOf, type Declaration } from "../../domain/gitops/kinds/data-flow.ts";
 import { canonicalJson } from "../../domain/gitops/parse/plain-json.ts";
-import { findObject, policyOf } from "../../domain/gitops/snapshot.ts";
+import { BUILT_IN, findObject, policyOf } from "../../domain/gitops/snapshot.ts";
 import { isBlocking, type Verdict } from "../../domain/gitops/validate.ts";
 import { plural, listText } from "../../domain/plural.ts";
 import { sha256 } from "../repo/configurations.ts";
@@ -61,13 +61,16 @@ export async function writeForecasts(
     const policy = fleet && findObject(verdict, "RolloutPolicy", policyOf(verdict, fleet).name);
     const entries = declarationsOf(forecast, keyOf(fleet), margin);
     written.refused.push(...withoutFigure(forecast));
-    const hasOld = policy?.spec.dataFlow?.expected?.some(
+    const gate = policy && gateOf(policy.spec);
+    const hasOld = gate?.expected?.some(
       (it) => it.fleet === name && it.forecast !== undefined && it.forecast.configuration !== keyOf(fleet),
     );
     if (entries.length === 0 && hasOld !== true) continue;
-    if (policy?.spec.dataFlow === undefined) {
+    if (policy === undefined || gate === undefined) {
       written.refused.push(
-        `${name}: no canary would check the forecast. Add dataFlow: {} to the fleet's RolloutPolicy.`,
+        policy === undefined
+          ? `${name}: nothing was declared, because the fleet has no RolloutPolicy to write to. Add one named ${BUILT_IN.policy}, with waves: [{name: canary, upTo: 1, bake: 15m}].`
+          : `${name}: no canary would check the forecast. Remove dataFlow: false from the fleet's RolloutPolicy.`,
       );
       continue;
     }
@@ -82,8 +85,7 @@ export async function writeForecasts(
     );
     if (text === undefined) throw cannotEdit(revision.shown(file), "dataFlow comes from an alias or a merge key");
     texts.set(file, text);
-    if (!target.knowsHosts)
-      written.declared.push(...removedLosses(name, policy.spec.dataFlow.expected ?? [], accepted));
+    if (!target.knowsHosts) written.declared.push(...removedLosses(name, gate.expected ?? [], accepted));
     written.declared.push(
       `${name}: wrote ${plural(entries.length, "forecast")} to ${revision.shown(file)}. Commit it with the change.`,
     );
@@ -138,8 +140,9 @@ async function requireSameOtherwise(
 const withoutForecasts = (objects: readonly GitObject[]): string =>
   canonicalJson(
     objects.map((it) => {
-      if (it.kind !== "RolloutPolicy" || it.spec.dataFlow === undefined) return it.spec;
-      const { expected = [], ...dataFlow } = it.spec.dataFlow;
+      const gate = it.kind === "RolloutPolicy" ? gateOf(it.spec) : undefined;
+      if (gate === undefined) return it.spec;
+      const { expected = [], ...dataFlow } = gate;
       return [{ ...it.spec, dataFlow }, expected.filter(({ forecast }) => forecast === undefined)];
     }),
   );

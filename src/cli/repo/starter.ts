@@ -18,10 +18,7 @@ spec:
     - {name: others, upTo: "100%", approval: required}
   maxConcurrent: 5
   healthWait: 10s
-  # A wave ends only when an updated host delivers its telemetry. A host that delivers less is reverted.
-  dataFlow: {}
   failureThreshold: {wave: 0}
-  onThreshold: pause
 `;
 
 /** The text of each file, by its relative path. */

@@ -3,7 +3,7 @@ import { stringify } from "yaml";
 import { startCheck, type FlowCheck, type GateFinding } from "../data-flow/gate/flow-check.ts";
 import { freezeFlowPolicy, type Allowance } from "../data-flow/gate/flow-policy.ts";
 import type { ExporterFlow, FlowSample } from "../data-flow/summary.ts";
-import { rolloutPolicySpec } from "../gitops/kinds/rollout-policy.ts";
+import { dataFlow } from "../gitops/kinds/data-flow.ts";
 import { drawFlow, type Drawing } from "./draw.ts";
 import { withEdits } from "./edits.ts";
 import { mapFleets, type MapFleet } from "./flow-map.ts";
@@ -162,7 +162,7 @@ describe("the gate's result", () => {
     ],
   });
   const half = [sample({ filter: 3_000 })];
-  const policy = freezeFlowPolicy(rolloutPolicySpec.parse({ dataFlow: {} }).dataFlow ?? expect.fail());
+  const policy = freezeFlowPolicy(dataFlow.parse({}));
 
   test("began with its finding, although the trouble comes and goes", () => {
     const check = result({ fromMs: 10, findings: [{ ...fell, sinceMs: 20 }] }).results[0]?.check;

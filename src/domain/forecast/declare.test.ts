@@ -64,7 +64,22 @@ test.each([
   }
 });
 
-test.each(["x: &flow {}\nspec: {dataFlow: *flow}", "x: &flow {}\nspec: {dataFlow: {<<: *flow}}", "spec: {}"])(
-  "does not edit the policy %j, which has no dataFlow map of its own",
-  (spec) => expect(write(HEAD + spec)).toBeUndefined(),
+test.each([
+  "spec: {}\n",
+  "spec: {healthWait: 1m} # short\n",
+  "spec:\n  # first\n  healthWait: 1m # short\n  waves:\n  - {name: canary, upTo: 1} # one\n# last\n",
+  "spec:\r\n    waves:\r\n      - name: canary\r\n        upTo: 1",
+  "spec:\n  dataFlow: true # on\n  healthWait: 1m\n",
+])("adds the forecast to the policy %j, whose gate has no settings", (spec) => {
+  const written = write(HEAD + spec) ?? "";
+  expect(parse(written).spec).toEqual({ ...parse(spec).spec, dataFlow: { expected: ENTRIES } });
+  expect(written.match(/# \w+/g)).toEqual(spec.match(/# \w+/g));
+});
+
+test.each([
+  "x: &flow {}\nspec: {dataFlow: *flow}",
+  "x: &flow {}\nspec: {dataFlow: {<<: *flow}}",
+  "x: &all {}\nspec: {<<: *all}",
+])("does not edit the policy %j, which has no dataFlow map of its own", (spec) =>
+  expect(write(HEAD + spec)).toBeUndefined(),
 );

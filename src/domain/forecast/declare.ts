@@ -27,8 +27,8 @@ export const declarationsOf = (
   });
 
 /**
- * Replaces the forecast entries for which `isObsolete` is true. Undefined unless the policy has a `dataFlow` map of its
- * own, as opposed to an alias or a merge key.
+ * Replaces the forecast entries for which `isObsolete` is true. Undefined if the policy's `dataFlow` may come from an
+ * alias or a merge key.
  */
 export function withDeclarations(
   text: string,
@@ -42,12 +42,14 @@ export function withDeclarations(
   const spec = document?.get("spec");
   if (!isMap(spec)) return undefined;
   const { key, value } = spec.items.find((it) => isScalar(it.key) && it.key.value === "dataFlow") ?? {};
+  const newline = text.includes("\r\n") ? "\r\n" : "\n";
+  const withMap = key === undefined ? withEmptyGate(text, spec, newline) : withoutTrue(text, value);
+  if (withMap !== undefined) return withDeclarations(withMap, policy, entries, isObsolete);
   if (!isScalar(key) || !isMap(value) || !key.range || !value.range || value.has("<<")) return undefined;
   const edited = edit(value, entries, isObsolete);
   if (edited === undefined) return undefined;
   const lineStart = text.lastIndexOf("\n", key.range[0]) + 1;
   const [start, end] = [value.range[0], text.slice(0, value.range[1]).trimEnd().length];
-  const newline = text.includes("\r\n") ? "\r\n" : "\n";
   if (spec.flow === true) return text.slice(0, start) + emit(edited, true) + text.slice(end);
   const indent = " ".repeat(
     value.flow === true ? key.range[0] - lineStart + 2 : start - text.lastIndexOf("\n", start) - 1,
@@ -60,6 +62,23 @@ export function withDeclarations(
   const [comment = ""] = /^[^\r\n]*/.exec(text.slice(end)) ?? [];
   return `${text.slice(0, start).trimEnd()}${comment}${newline}${indent}${block}${text.slice(end + comment.length)}`;
 }
+
+/** Adds `dataFlow: {}`, which means the same as no such key. */
+function withEmptyGate(text: string, spec: YAMLMap, newline: string): string | undefined {
+  if (!spec.range || spec.has("<<")) return undefined;
+  const [start] = spec.range;
+  if (spec.flow === true)
+    return `${text.slice(0, start + 1)}dataFlow: {}${spec.items.length > 0 ? ", " : ""}${text.slice(start + 1)}`;
+  const indent = text.slice(text.lastIndexOf("\n", start) + 1, start);
+  const lineEnd = text.slice(0, spec.range[1]).trimEnd().length;
+  const end = lineEnd + text.slice(lineEnd).search(/\r?\n|$/);
+  return `${text.slice(0, end)}${newline}${indent}dataFlow: {}${text.slice(end)}`;
+}
+
+const withoutTrue = (text: string, value: unknown): string | undefined =>
+  isScalar(value) && value.value === true && value.range
+    ? `${text.slice(0, value.range[0])}{}${text.slice(value.range[1])}`
+    : undefined;
 
 function edit(
   dataFlow: YAMLMap,

@@ -14,6 +14,7 @@ import { compareVersions, normalizeVersion } from "../updater/version.ts";
 import { validateComponents, type ComponentProblem } from "./component-list.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Blueprint, Fleet } from "./kinds.ts";
+import { gateOf } from "./kinds/data-flow.ts";
 import { type Sample, ANY_HOST } from "./parse/read-sample.ts";
 import { locate, locatedOf, report, type LocatedOf, type Revision } from "./revision.ts";
 import type { Finding } from "./parse/schema-issues.ts";
@@ -113,7 +114,7 @@ function problemsOf(
   if ("problems" in outcome) return outcome.problems.filter(({ code }) => code !== "unknown_reference");
   const blueprints = recipeOf(revision, fleet.spec.blueprint)?.blueprints ?? [];
   const { components } = outcome;
-  const isGated = policyOf(revision, fleet).spec.dataFlow !== undefined;
+  const isGated = gateOf(policyOf(revision, fleet).spec) !== undefined;
   const mistakes = mistakesOf(outcome, blueprints, usage).filter(({ code }) => isGated || code !== "data_flow_blind");
   const warnings = [...outcome.warnings, ...mistakes];
   if (builds.components !== undefined)

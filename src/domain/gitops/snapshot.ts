@@ -38,8 +38,10 @@ export function objectsToReapply(stored: GitObject[], validated: GitObject[]): G
   return isOld && namesOf(stored) === namesOf(validated) ? stored : validated;
 }
 
-/** The policy for a fleet that names none: one wave, 10% at a time, and a pause when more than 10% fail. */
-export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({});
+/** The policy for a fleet that names none. The gate needs 15 minutes to compare the canary's rates with its past. */
+export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({
+  waves: [{ name: "canary", upTo: 1, bake: "15m" }],
+});
 /** Names that need no object in the repository. */
 export const BUILT_IN = { policy: "default", executor: "updater" } as const;
 

@@ -83,8 +83,9 @@ test.each<[found: string, strict: string, lax: string]>([
   ["finishInWindow weakened", `${window("mon")}, finishInWindow: true`, window("mon")],
   ["dataFlow.returnAfter removed", "dataFlow: {returnAfter: 1h}", "dataFlow: {}"],
   ["dataFlow.returnAfter weakened", "dataFlow: {returnAfter: 1h}", "dataFlow: {returnAfter: 2h}"],
-  ["dataFlow removed", "dataFlow: {}", ""],
-  ...["onNoEvidence: continue", "window: 3s", "maxWait: 1m", ...TOLERANCES.map((name) => `${name}: 100%`)].map(
+  ["dataFlow removed", "", "dataFlow: false"],
+  ["dataFlow.onNoEvidence weakened", "dataFlow: {onNoEvidence: hold}", "dataFlow: true"],
+  ...["window: 3s", "maxWait: 1m", ...TOLERANCES.map((name) => `${name}: 100%`)].map(
     (field): [string, string, string] => [
       `dataFlow.${field.split(":")[0]} weakened`,
       "dataFlow: {}",

@@ -9,6 +9,7 @@ import type { Fleet } from "../gitops/kinds.ts";
 import { canonicalJson, compareText } from "../gitops/parse/plain-json.ts";
 import { allowDown } from "../gitops/share.ts";
 import { findObject, fleets, inventories, policyOf, type Objects } from "../gitops/snapshot.ts";
+import { gateOf } from "../gitops/kinds/data-flow.ts";
 import { followsOf } from "../promotion/follows.ts";
 import type { PlanRisks } from "../api-schemas/plan.ts";
 import { changed, ifHigher, ifLaxer, ifShorter, removed, type GateChange } from "./gate-change.ts";
@@ -162,8 +163,7 @@ const compareFleets = ({ spec: was }: Fleet, { spec: is }: Fleet): GateChange[] 
 
 /** Fleets can share a policy, and a declaration can be for one of them. */
 function declaredFor(fleet: string, spec: RolloutPolicy["spec"]): RolloutPolicy["spec"] {
-  const expected = spec.dataFlow?.expected?.filter((it) => (it.fleet ?? fleet) === fleet);
-  return spec.dataFlow === undefined || expected === undefined
-    ? spec
-    : { ...spec, dataFlow: { ...spec.dataFlow, expected } };
+  const gate = gateOf(spec);
+  if (gate?.expected === undefined) return spec;
+  return { ...spec, dataFlow: { ...gate, expected: gate.expected.filter((it) => (it.fleet ?? fleet) === fleet) } };
 }

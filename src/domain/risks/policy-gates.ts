@@ -5,6 +5,7 @@ import {
   DEFAULT_FORECAST_MARGIN,
   DEFAULT_MAX_GROWTH,
   DEFAULT_MAX_STEP,
+  gateOf,
   keyOfDeclaration,
   type DataFlowSpec,
   type Declaration,
@@ -35,7 +36,7 @@ export function comparePolicies(before: PolicySide, after: PolicySide, nowMs: nu
       is.windows.length === 0
         ? []
         : ifLaxer("finishInWindow", was.finishInWindow === true, is.finishInWindow === true, [false, true]),
-    dataFlow: compareDataFlow(before.spec.dataFlow, after.spec.dataFlow),
+    dataFlow: compareDataFlow(gateOf(before.spec), gateOf(after.spec)),
     failureThreshold: [
       ...ifHigher("failureThreshold.wave", was.threshold.wave, is.threshold.wave, perWave),
       ...ifHigher("failureThreshold.rollout", was.threshold.rollout, is.threshold.rollout, (share) => [

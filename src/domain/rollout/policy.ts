@@ -6,6 +6,7 @@ import { durationMs } from "../gitops/duration.ts";
 import type { RolloutPolicy } from "../gitops/kinds.ts";
 import type { Selector } from "../gitops/kinds/fields.ts";
 import { shareOf, type Share } from "../gitops/share.ts";
+import { gateOf } from "../gitops/kinds/data-flow.ts";
 import { freezeCheck, type FrozenCheck } from "./analysis/checks.ts";
 import { freezeFlowPolicy, type FlowPolicy } from "../data-flow/gate/flow-policy.ts";
 
@@ -59,6 +60,7 @@ export function freezePolicy(name: string, spec: RolloutPolicy["spec"]): FrozenP
     bakeMs: optionalMs(wave.bake) ?? 0,
     ...(wave.analysis && { analysis: wave.analysis.map(freezeCheck) }),
   }));
+  const gate = gateOf(spec);
   return {
     name,
     waves: takesTheRest(waves.at(-1)) ? waves : [...waves, restWave(waves)],
@@ -67,7 +69,7 @@ export function freezePolicy(name: string, spec: RolloutPolicy["spec"]): FrozenP
     healthWaitMs: durationMs(spec.healthWait),
     targetTimeoutMs: durationMs(spec.targetTimeout),
     targetMaxTimeMs: optionalMs(spec.targetMaxTime),
-    ...(spec.dataFlow !== undefined && { dataFlow: freezeFlowPolicy(spec.dataFlow) }),
+    ...(gate !== undefined && { dataFlow: freezeFlowPolicy(gate) }),
     threshold: {
       wave: spec.failureThreshold.wave === undefined ? null : shareOf(spec.failureThreshold.wave),
       rollout: spec.failureThreshold.rollout === undefined ? null : shareOf(spec.failureThreshold.rollout),

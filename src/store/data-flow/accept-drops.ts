@@ -14,6 +14,7 @@ import { strandAllowances } from "../../domain/data-flow/gate/stranded-queues.ts
 import { asksToConfirm, isForLoss } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { readCommit, readSnapshot } from "../gitops/gitops.ts";
+import { gateOf } from "../../domain/gitops/kinds/data-flow.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_ATTEMPT } from "../rollout/counts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
@@ -109,7 +110,8 @@ async function readSupersededAllowances(db: Db, { fleet, n }: RolloutRow): Promi
 export async function refreshFlowPolicy(tx: Db, row: RolloutRow): Promise<void> {
   if (row.policy.dataFlow === undefined) return;
   const snapshot = await readSnapshot(tx);
-  const spec = snapshot && findObject(snapshot, "RolloutPolicy", row.policy.name)?.spec.dataFlow;
+  const found = snapshot && findObject(snapshot, "RolloutPolicy", row.policy.name);
+  const spec = found && gateOf(found.spec);
   if (spec === undefined) return;
   const policy = freezeFlowPolicy(spec);
   // A forecast must be for the rollout's own commit, whatever Git has now.

@@ -4,6 +4,7 @@ import { policyOf } from "../../domain/gitops/snapshot.ts";
 import { createRecent } from "../commit/recent.ts";
 import type { Db } from "../database.ts";
 import { readGitopsState, readSnapshot } from "../gitops/gitops.ts";
+import { gateOf } from "../../domain/gitops/kinds/data-flow.ts";
 
 const recent = createRecent<Map<string, FlowPolicy>>();
 
@@ -13,7 +14,7 @@ export async function readDeclarations(pool: Db): Promise<ReadonlyMap<string, Fl
     const [snapshot, byFleet] = [await readSnapshot(pool), new Map<string, FlowPolicy>()];
     if (snapshot === undefined) return byFleet;
     for (const fleet of snapshot.objects) {
-      const spec = fleet.kind === "Fleet" ? policyOf(snapshot, fleet).spec.dataFlow : undefined;
+      const spec = fleet.kind === "Fleet" ? gateOf(policyOf(snapshot, fleet).spec) : undefined;
       if (spec === undefined) continue;
       const policy = freezeFlowPolicy(spec);
       byFleet.set(fleet.name, {

@@ -24,7 +24,7 @@ export type Policy = {
   hasWindow?: boolean;
   /** `wait` pauses the rollout when a host stays offline. Default: `skip`. */
   offline?: "skip" | "wait";
-  /** The check needs a world with `hasFlow`. */
+  /** The check needs a world with `hasFlow`. Without it, the policy opts out of the gate. */
   dataFlow?: { onNoEvidence?: "hold" | "continue"; returnAfter?: string; maxWait?: string; expected?: object[] };
 };
 export type Fleet = Config & {
@@ -94,6 +94,7 @@ function policySpec({ tolerates = 0, hasWindow = false, offline = "skip", ...pol
     offline: { action: offline, after: `${OFFLINE_MINUTES}m` },
     failureThreshold: { wave: tolerates },
     maintenanceWindows: hasWindow ? [WINDOW] : [],
+    dataFlow: false,
     ...policy,
   };
 }

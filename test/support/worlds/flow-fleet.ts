@@ -232,7 +232,7 @@ const commit = (change: Change): Promise<string> =>
       waves: change.waves ?? [{ name: "canary", selector: { matchLabels: { "host.name": CANARY } } }],
       healthWait: "2s",
       maxConcurrent: "100%",
-      ...(change.dataFlow !== null && { dataFlow: { window: WINDOW ?? "3s", ...change.dataFlow } }),
+      dataFlow: change.dataFlow !== null && { window: WINDOW ?? "3s", ...change.dataFlow },
     });
     await editYaml(join(work, "fleets", "demo.yaml"), ["spec"], {
       selector: {},

@@ -162,7 +162,7 @@ export const dataFlow = z
         "How long a hold for a suspected loss may go unanswered. Then its hosts are reverted, and the rollout stays stopped. Never if unset.",
       examples: ["1h"],
     }),
-    onNoEvidence: z.enum(["hold", "continue"]).default("hold").meta({
+    onNoEvidence: z.enum(["hold", "continue"]).default("continue").meta({
       description:
         "What a wave does if none of its hosts shows that data flows, because they had no traffic or metrics. Evidence that vanishes always holds.",
     }),
@@ -182,9 +182,13 @@ export const dataFlow = z
       context.addIssue({ ...refuse("invalid_value", "must be between 3s and 5m"), path: ["window"] });
     else if (maxWaitMs < 2 * windowMs)
       context.addIssue({ ...refuse("invalid_value", "must be at least twice the window"), path: ["maxWait"] });
-  })
-  .meta({
-    description:
-      "Checks that updated hosts still deliver telemetry, and reverts those that do not. Off unless set; `{}` turns it on with the defaults.",
   });
 export type DataFlowSpec = z.output<typeof dataFlow>;
+
+const DEFAULT_GATE = dataFlow.parse({});
+/** The settings of a policy's data flow gate. Undefined only if the policy has opted out. */
+export function gateOf(policy: { dataFlow?: DataFlowSpec | boolean | undefined }): DataFlowSpec | undefined {
+  const own = policy.dataFlow ?? true;
+  if (own === false) return undefined;
+  return own === true ? DEFAULT_GATE : own;
+}

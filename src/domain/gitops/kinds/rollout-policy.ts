@@ -186,7 +186,10 @@ export const rolloutPolicySpec = z
         "How long a target may go without progress. A new step, download progress or a wait that the host announces resets the timer.",
     }),
     targetMaxTime: duration.optional().meta({ description: "Limit on a target's total time. Unlimited by default." }),
-    dataFlow: dataFlow.optional(),
+    dataFlow: z.union([z.boolean(), dataFlow]).optional().meta({
+      description:
+        "Checks that updated hosts still deliver telemetry, and reverts those that do not. On unless it is `false`.",
+    }),
     failureThreshold,
     onThreshold: z
       .enum(["pause", "abort", "rollback"])

@@ -39,6 +39,9 @@ function explain(issue: z.core.$ZodIssue, schema: z.ZodType, data: Plain, above:
   const full = [...above, ...path];
   if (issue.code === "unrecognized_keys") return issue.keys.map((key) => unknownField(schema, path, key, above));
   const value = valueAt(data, path);
+  const ofMap = issue.code === "invalid_union" && isPlainMap(value) ? issue.errors.find(isInside) : undefined;
+  if (ofMap !== undefined)
+    return ofMap.flatMap((it) => explain({ ...it, path: [...path, ...it.path] }, schema, data, above));
   if (value === undefined || (value === null && issue.code !== "custom")) {
     const message = `${last(full)} is ${value === null ? "empty" : "missing"}`;
     return [{ code: "missing_field", path: full, at: "key", message, ...hintFor(full) }];
@@ -62,6 +65,9 @@ function explain(issue: z.core.$ZodIssue, schema: z.ZodType, data: Plain, above:
   const below = schemaAt(schema, path);
   return [{ code: "invalid_value", path: full, at: "value", ...describe(issue, value, below), ...hintOf(full, value) }];
 }
+
+/** Whether a union's option has the value's type, and rejects only what the value contains. */
+const isInside = (issues: readonly z.core.$ZodIssue[]): boolean => issues.some(({ path }) => path.length > 0);
 
 /** The last field name of a path, with any indexes that follow it: `list[0]`. */
 function last(path: Path): string {
@@ -151,5 +157,6 @@ function unwrap(schema: z.ZodType): z.ZodType {
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
     return unwrap(schema.unwrap() as z.ZodType);
   }
+  if (schema instanceof z.ZodUnion) return schema.options.find((it) => it instanceof z.ZodObject) ?? schema;
   return schema instanceof z.ZodPipe ? unwrap(schema.in as z.ZodType) : schema;
 }
