@@ -288,7 +288,7 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     "extends: base\nconfig:\n  processors: {batch: {}}",
   ),
   data_flow_blind: inUse(
-    "The fleet's policy has `dataFlow`, but the collector's own metrics are off, or an exporter's counters do not prove delivery.",
+    "The data flow gate cannot check this fleet: the collector's own metrics are off, or an exporter's counters do not prove delivery.",
     "extends: base\nconfig:\n  service: {telemetry: {metrics: {level: none}}}",
     `---\n${object("RolloutPolicy", "default", "dataFlow: {}")}`,
   ),

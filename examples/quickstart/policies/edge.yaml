@@ -24,7 +24,7 @@ spec:
   # The collector must report the new version and stay healthy for this long.
   healthWait: 5m
   # It must also deliver as much telemetry as before. A wave in which no host shows that pauses the rollout.
-  dataFlow: {}
+  dataFlow: {onNoEvidence: hold}
   # Maximum time without progress. An advancing download counts as progress.
   targetTimeout: 1h
   targetMaxTime: 6h

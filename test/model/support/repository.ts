@@ -26,6 +26,8 @@ export type Policy = {
   offline?: "skip" | "wait";
   /** The check needs a world with `hasFlow`. Without it, the policy opts out of the gate. */
   dataFlow?: { onNoEvidence?: "hold" | "continue"; returnAfter?: string; maxWait?: string; expected?: object[] };
+  /** The spec that Git has; the other fields then only tell the oracle what it means. Null: the fleet names no policy. */
+  written?: object | null;
 };
 export type Fleet = Config & {
   fleet: string;
@@ -86,7 +88,8 @@ const WINDOW = {
   timezone: "UTC",
 };
 
-function policySpec({ tolerates = 0, hasWindow = false, offline = "skip", ...policy }: Policy): object {
+function policySpec({ written, tolerates = 0, hasWindow = false, offline = "skip", ...policy }: Policy): object {
+  if (written !== undefined) return written ?? {};
   return {
     maxConcurrent: "100%",
     healthWait: "1ms",
@@ -126,6 +129,7 @@ const fleetSpec = ({
   countsServices,
   addresses,
   sendsTo,
+  policy,
 }: Fleet): object => ({
   // `In` needs at least one value.
   selector: sites
@@ -136,7 +140,7 @@ const fleetSpec = ({
   sendsTo,
   blueprint: fleet,
   version: { target: version },
-  rolloutPolicy: fleet,
+  ...(policy.written !== null && { rolloutPolicy: fleet }),
   ...(countsServices && { countServices: {} }),
   ...(isEphemeral && { hosts: { ephemeral: true } }),
   ...(follows !== undefined && { follows: { fleet: follows, soak: `${SOAK_MINUTES}m` } }),

@@ -18,7 +18,7 @@ const BADGES: Record<Flow["state"], { state: string; label: string }> = {
   suspect: { state: "warning", label: "Suspect" },
   backend: { state: "warning", label: "Other hosts are affected too" },
   unconfirmed: { state: "warning", label: "Not passed" },
-  no_evidence: { state: "none", label: "No evidence" },
+  no_evidence: { state: "none", label: "Unchecked" },
   regressed: { state: "failed", label: "Regressed" },
   unfinished: { state: "skipped", label: "Unfinished" },
 };

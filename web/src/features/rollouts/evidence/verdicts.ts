@@ -16,8 +16,8 @@ const FLOW_STATES: Record<keyof WaveFlow["counts"] | "partlyUnknown", Verdict> =
   checking: { state: "running", text: "being checked" },
   partlyUnknown: { state: "warning", text: "partly checked" },
   passed: { state: "succeeded", text: "passed" },
-  no_evidence: { state: "warning", text: "without evidence" },
-  unfinished: { state: "skipped", text: "not checked" },
+  no_evidence: { state: "warning", text: "unchecked" },
+  unfinished: { state: "skipped", text: "unfinished" },
 };
 
 /** One entry for each state that has hosts, such as "3 passed". */
