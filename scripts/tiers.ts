@@ -143,6 +143,7 @@ const SLOW_PARTS: Readonly<Record<string, Part>> = {
   ),
   "slow-installs": part("e2e", "compose container depot-faults standalone"),
   "slow-upkeep": part("e2e", "standalone-full-disk standalone-upkeep"),
+  "slow-defaults": part("host", "defaults"),
   "slow-rename": part("host", "rename"),
   "slow-fuzzing": part("contract", "api"),
   "slow-scale": part(

@@ -19,7 +19,8 @@ useDatabase((it) => (database = it));
 const POLICY: Policy = {
   waves: [{ name: "canary", upTo: 1, bake: "3m" }],
   maxConcurrent: 1,
-  dataFlow: { returnAfter: "2m" },
+  // These tests are about when a hold begins and ends.
+  dataFlow: { returnAfter: "never" },
 };
 const [CHANGED, signal] = [102, "traces" as const];
 const kafka = (traces: object, more = {}) => ({ kafka: { brokers: ["broker:9092"], traces, ...more } });
@@ -85,6 +86,13 @@ describe("a fleet that sends to another", () => {
     must(world.hosts[2]).reports = () => flow(from, BACKEND, trouble());
   }
   const cannotDecode = () => ({ complains: changed() > 0 });
+
+  test("is reverted if nobody answers the hold", async () => {
+    await link(WRITES, READS, cannotDecode);
+    await change({ policy: { ...POLICY, dataFlow: {} } });
+    await pass(15);
+    expect([...outcome(), world.newest?.holds.data_flow?.flow]).toEqual(["paused", 0, "unanswered"]);
+  });
 
   test("is held while the other cannot read its topic, also after a new commit, and learns nothing else of it", async () => {
     await link(WRITES, READS, cannotDecode);

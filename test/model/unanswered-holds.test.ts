@@ -1,8 +1,10 @@
 /** `returnAfter` reverts a host that may be losing data, and the hold stays until a user answers. */
 import { beforeEach, expect, test } from "vitest";
+import { mentioning } from "../support/mentioning.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { CANARY, helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
+import { readViews } from "./support/views.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
@@ -12,6 +14,8 @@ useDatabase((it) => (database = it));
 const { accept, count } = helpersOf(() => world);
 const NEW = { batch: 102 };
 const hold = () => world.newest?.holds.data_flow?.flow;
+const shownFlow = async () =>
+  (await readViews(database.pool, must(world.newest), world.clock.tick())).api.waves[0]?.dataFlow;
 const wait = async (times: number) => {
   for (let at = 0; at < times; at += 1) await world.wait(11);
 };
@@ -45,10 +49,19 @@ test("a retry checks the canary again", async () => {
   expect([world.newest?.state, count(NEW)]).toEqual(["succeeded", 3]);
 });
 
+test("a pause does not keep the change on the canary", async () => {
+  await accept("pause");
+  await wait(4);
+  expect([world.newest?.state, hold(), count(NEW)]).toEqual(["paused", "unanswered", 0]);
+});
+
 test("the hold stays while the canary is offline, and the canary is reverted when it returns", async () => {
+  expect(await shownFlow()).toMatchObject({ returnsAt: expect.any(String) });
   await world.setConnected(canary, false);
   await wait(4);
   expect([world.newest?.state, count(NEW)]).toEqual(["paused", 1]);
+  const { returnsAt, noReturn } = must(await shownFlow());
+  expect([returnsAt, noReturn]).toEqual([undefined, mentioning(canary.name, "offline")]);
   await world.setConnected(canary, true);
   await wait(4);
   expect([world.newest?.state, hold(), count(NEW)]).toEqual(["paused", "unanswered", 0]);

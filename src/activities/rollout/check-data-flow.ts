@@ -7,6 +7,7 @@ import type { ComparisonSamples } from "../../domain/data-flow/gate/comparison-h
 import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { figuresOf } from "../../domain/data-flow/gate/figures.ts";
 import { checkNextHosts, type Reports } from "../../domain/data-flow/gate/next-hosts.ts";
+import { obstacleOnHost } from "../../domain/data-flow/gate/return-obstacles.ts";
 import { withSharers } from "../../domain/data-flow/rules/shared-sources.ts";
 import { endCheck, isSettled } from "../../domain/data-flow/gate/flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "../../domain/data-flow/gate/flow-policy.ts";
@@ -181,15 +182,14 @@ const servicesOf = (results: readonly CheckResult[], fits: (it: ServiceResult) =
 
 function factsOf(it: Prepared, reports: Reports, scope: Scope): Omit<HostFacts, "comparisonHosts"> {
   const [{ from, baseline, change }, { row, policy, nowMs }, { accepted }] = [it, scope, it.from.check];
-  // A catch-up applies the last known good state, so it has no canary to return.
-  const hold = row.kind === "change" ? row.holds.data_flow : undefined;
+  const hold = row.holds.data_flow;
   return {
     check: from.check,
     baseline,
     change,
     wave: from.wave,
-    // A revert would time out on an offline host.
-    heldMs: hold !== undefined && from.isConnected ? Date.parse(hold.at) : undefined,
+    heldMs: hold && Date.parse(hold.at),
+    obstacle: obstacleOnHost(from.returnTarget, row.kind === "catch_up"),
     offeredMs: from.offeredAt.getTime(),
     changedMs: from.since.getTime(),
     dueMs: from.dueAt.getTime(),

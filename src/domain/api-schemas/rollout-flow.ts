@@ -38,6 +38,7 @@ export const waveFlow = z
     returnsAt: time
       .exactOptional()
       .describe("When `returnAfter` reverts a host, unless a user answers the hold. RFC 3339, UTC"),
+    noReturn: z.string().exactOptional().describe("Names a held host whose revert is not scheduled, and says why."),
     notablyUntested: z
       .array(z.string())
       .exactOptional()

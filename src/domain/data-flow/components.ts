@@ -97,6 +97,14 @@ export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
   return jobs.map((job) => durationAt(job, "scrape_interval") ?? globalMs);
 }
 
+/** A job's name is the service name of its metrics. */
+export function scrapeJobs(id: string, settings: unknown): string[] {
+  const jobs = typeOf(id) === "prometheus" ? valueAt(settings, ["config", "scrape_configs"]) : undefined;
+  return (Array.isArray(jobs) ? jobs : [])
+    .map((it) => valueAt(it, ["job_name"]))
+    .filter((it) => typeof it === "string");
+}
+
 /** How long data may wait in an exporter's queue for its batch. */
 export const queueFlushMs = (settings: unknown): number =>
   durationAt(settings, "sending_queue.batch.flush_timeout") ?? durationAt(settings, "batcher.flush_timeout") ?? 0;

@@ -26,7 +26,7 @@ export type Offered = {
 
 export const OFFERED_LIMITS = { moved: 4, pathChars: 200, ports: 32, statuses: 16 } as const;
 
-/** How long a host reports moved files: longer than a canary's bake and the starter's `returnAfter` together. */
+/** How long a host reports moved files: longer than a canary's bake and a usual `returnAfter` together. */
 export const MOVED_FOR_MS = 2 * 3_600_000;
 
 export const isStatus = (value: unknown): value is string =>

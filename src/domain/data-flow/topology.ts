@@ -16,6 +16,7 @@ import {
   makesDeltas,
   queueFlushMs,
   scrapeIntervalsMs,
+  scrapeJobs,
   selects,
   warmsUp,
   whyBlind,
@@ -26,6 +27,7 @@ import {
   fileSelectionOf,
 } from "./components.ts";
 import { disablesMetrics } from "./metrics-endpoint.ts";
+import { serviceName } from "./services/counts.ts";
 import { SIGNALS, type Signal } from "./summary.ts";
 import { entrancesOf, type Entrance } from "./entrances.ts";
 
@@ -46,6 +48,8 @@ type Component = {
 export type Input = Component & {
   everyMs: number;
   jobsMs?: number[];
+  /** The service names of its Prometheus jobs. */
+  jobs?: string[];
   isBound?: boolean;
   /** Other hosts may read a part of its source. */
   isShared?: true;
@@ -112,6 +116,7 @@ export function topologyOf(config: unknown): Topology {
   return {
     inputs: used("receivers").map(({ settings, ...it }) => {
       const jobsMs = scrapeIntervalsMs(it.id, settings);
+      const jobs = scrapeJobs(it.id, settings).map(serviceName);
       const fed = pipelines.filter(({ signal, receivers }) => signal === it.signal && receivers.includes(it.id));
       const steps = [it.own, ...fed.map((one) => `${chainOf(config, one)} ${one.exporters.join()}`)];
       return {
@@ -127,6 +132,7 @@ export function topologyOf(config: unknown): Topology {
           connection: it.connection + fileSelectionOf(settings),
         }),
         ...(jobsMs.length > 1 && { jobsMs }),
+        ...(jobs.length > 0 && { jobs }),
       };
     }),
     outputs: used("exporters").map(({ settings, ...it }) => {

@@ -2,7 +2,7 @@
 import { plural } from "../plural.ts";
 import { clearedHolds, RULES } from "../rollout/blockers.ts";
 import { describeAllowance, type Allowance } from "../data-flow/gate/flow-policy.ts";
-import { causeOfNoEvidence, distinctHolds, heldBy, type Holds } from "../rollout/holds.ts";
+import { causeOfNoEvidence, distinctHolds, heldBy, type FlowCause, type Holds } from "../rollout/holds.ts";
 import { type ControlView, CONTROL_EFFECTS, type ControlName, retriesRollback } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
@@ -125,7 +125,10 @@ function accepting(allowances: readonly Allowance[]): string[] {
 const clearedNames = (holds: Holds): string[] =>
   heldBy(holds).flatMap((hold) => (hold in clearedHolds(holds) ? [] : [RULES[hold].name]));
 
-function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] {
+const mayReturnHost = (cause: FlowCause | undefined): boolean =>
+  cause === "unconfirmed" || cause === "service" || cause === "blind" || cause === "metrics_off";
+
+function abortForward({ counts, holds }: EffectFacts, kind: Rollout["kind"]): string[] {
   const inFlight = sumOf(counts, isInFlight);
   // An upper bound: configuration offers and some executors' requests cannot be withdrawn.
   const early = sumOf(counts, (phase) => isInFlight(phase) && BEFORE_STOP.includes(phase));
@@ -136,6 +139,9 @@ function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] 
       ? finishing(inFlight)
       : `Of ${plural(inFlight, "host")} in progress, up to ${early} stop before installing; the rest finish.`,
     counted(counts.succeeded, "updated host keeps the change.", "updated hosts keep the change."),
+    kind === "change" && mayReturnHost(holds.data_flow?.flow)
+      ? "A held host is then not reverted automatically, even if it loses data; a rollback reverts it."
+      : "",
   ];
 }
 

@@ -3,6 +3,7 @@ import { causeOfError } from "../data-flow/describe/error-causes.ts";
 import { reasonOf } from "../data-flow/describe/findings.ts";
 import { isServiceLoss, lostShare } from "../data-flow/finding.ts";
 import { isStop } from "../data-flow/gate/flow-check.ts";
+import { describeNoReturn } from "../data-flow/gate/unanswered.ts";
 import type { Signs } from "../explain/advise-controls.ts";
 import { describeHarm, printableName } from "../explain/describe-headline.ts";
 import { instantText } from "../explain/explain-time.ts";
@@ -173,6 +174,11 @@ function extentOf(hosts: readonly TroubledHost[], total: number): Pick<Problem, 
   return { hosts: [...hosts], extent: extentText(hosts.length, total) + outcome };
 }
 
+function returnText({ noReturn, returnsMs }: NonNullable<TroubledHost["check"]>): string {
+  if (noReturn !== undefined) return `; ${describeNoReturn(noReturn)}`;
+  return returnsMs ? `; it is reverted at ${instantText(returnsMs)} unless you resume or abort first` : "";
+}
+
 function ofCheck(
   check: NonNullable<TroubledHost["check"]>,
   host: TroubledHost,
@@ -192,12 +198,11 @@ function ofCheck(
     ? stops.find(({ site }) => site.kind === "processor")?.details?.error
     : (check.error ??
       check.findings?.find((it) => causeOfError(it.site, it.details?.error) !== undefined)?.details?.error);
-  const returns =
-    isLive && check.returnsMs
-      ? `; it is reverted at ${instantText(check.returnsMs)} unless you resume or abort first`
-      : "";
+  const isHeld = view.holds.data_flow !== undefined && view.ending === null && !isFinalState(view.state);
+  const returns = isHeld ? returnText(check) : "";
   const evidence = [
-    error,
+    // The check of a host that was returned for a complaint has the logged text only in its findings.
+    error ?? (check.cause === "unanswered" && stops.find((it) => it.details?.error !== undefined)?.details?.error),
     !keeps && "this was measured before the revert",
     host.isReverted &&
       check.strands !== undefined &&

@@ -14,7 +14,9 @@ export type TroubledHost = Host & {
   state: FlowState | null;
   /** Set for the first few hosts. `next`: the hosts of other fleets that the check watches. */
   check:
-    | (Pick<FlowCheck, "says" | "headline" | "error" | "findings" | "returnsMs" | "strands"> & { next: string[] })
+    | (Pick<FlowCheck, "says" | "headline" | "error" | "findings" | "cause" | "returnsMs" | "noReturn" | "strands"> & {
+        next: string[];
+      })
     | null;
 };
 

@@ -5,8 +5,10 @@ import {
   DEFAULT_FORECAST_MARGIN,
   DEFAULT_MAX_GROWTH,
   DEFAULT_MAX_STEP,
+  DEFAULT_RETURN_AFTER,
   gateOf,
   keyOfDeclaration,
+  returnAfterMsOf,
   type DataFlowSpec,
   type Declaration,
 } from "../gitops/kinds/data-flow.ts";
@@ -81,7 +83,7 @@ function compareDataFlow(was: DataFlowSpec | undefined, is: DataFlowSpec | undef
     onNoEvidence: ifLaxer("dataFlow.onNoEvidence", was.onNoEvidence, is.onNoEvidence, ["continue", "hold"]),
     window: ifShorter("dataFlow.window", durationMs(was.window), durationMs(is.window)),
     maxWait: ifShorter("dataFlow.maxWait", durationMs(was.maxWait), durationMs(is.maxWait)),
-    returnAfter: compareReturns(was.returnAfter, is.returnAfter),
+    returnAfter: compareReturns(was, is),
     maxDeliveryDrop: tolerance("maxDeliveryDrop", was.maxDeliveryDrop, is.maxDeliveryDrop),
     maxRateDrop: tolerance("maxRateDrop", was.maxRateDrop, is.maxRateDrop),
     maxStep: tolerance("maxStep", was.maxStep ?? DEFAULT_MAX_STEP, is.maxStep ?? DEFAULT_MAX_STEP),
@@ -141,9 +143,9 @@ function compareDeclaration({
   return loss >= LARGE_LOSS ? changed(gate, `${subject} allows a loss of up to ${loss}% for one change`) : [];
 }
 
-function compareReturns(was: string | undefined, is: string | undefined): GateChange[] {
+function compareReturns(was: DataFlowSpec, is: DataFlowSpec): GateChange[] {
   const gate = "dataFlow.returnAfter";
-  if (was === undefined) return [];
-  if (is === undefined) return removed(gate, `${gate} (${was})`);
-  return durationMs(is) > durationMs(was) ? weakened(gate, `${gate} rises from ${was} to ${is}`) : [];
+  const [from, to] = [was.returnAfter ?? DEFAULT_RETURN_AFTER, is.returnAfter ?? DEFAULT_RETURN_AFTER];
+  const isLater = (returnAfterMsOf(is) ?? Infinity) > (returnAfterMsOf(was) ?? Infinity);
+  return isLater ? weakened(gate, `${gate} rises from ${from} to ${to}`) : [];
 }

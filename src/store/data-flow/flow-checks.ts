@@ -9,6 +9,7 @@ import type { Figures } from "../../domain/data-flow/gate/figures.ts";
 import type { FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import { findingOf, isUndecided, type FlowCheck, type FlowState } from "../../domain/data-flow/gate/flow-check.ts";
 import type { Allowance } from "../../domain/data-flow/gate/flow-policy.ts";
+import type { ReturnTarget } from "../../domain/data-flow/gate/return-obstacles.ts";
 import type { Direction, Phase } from "../../domain/rollout/phases.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
@@ -121,7 +122,7 @@ export type DueCheck = {
   direction: Direction;
   since: Date;
   isMember: boolean;
-  isConnected: boolean;
+  returnTarget: ReturnTarget;
   /** Whether the host got another offer after this check started. Always false outside a catch-up. */
   isOvertaken: boolean;
 };
@@ -139,7 +140,10 @@ export async function readDueChecks(
           (select remote_config_hash from agents where uid = f.host)), 'hex') end as config,
         f.change is null and (select to_version is null from targets where (fleet, n, host) = ($1, $2, f.host)) as "keepsVersion",
         a.direction, a.since, (select fleet = f.fleet from wanted where host = f.host) is true as "isMember",
-        (select connected from agents where uid = f.host) is true as "isConnected",
+        (select jsonb_build_object('wayBack', t.way_back, 'changesVersion', t.to_version is not null, 'changesConfig', t.to_config_hash is not null,
+             'fromConfig', encode(coalesce(t.from_config_hash, a.fallback_config_hash), 'hex'),
+             'isConnected', (select connected from agents where uid = f.host) is true)
+           from targets t where (t.fleet, t.n, t.host) = ($1, $2, f.host)) as "returnTarget",
         case when $2 = 0 then (select max(offered_at) from attempts where host = f.host) > f.offered_at end is true as "isOvertaken"
        from (select * from flow_checks where fleet = $1 and n = $2 and due_at <= coalesce($3::timestamptz, 'infinity')
                and ($3 is not null or state = 'unconfirmed') order by due_at limit $4) f ${CURRENT_ATTEMPT}`,

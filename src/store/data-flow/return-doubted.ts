@@ -1,4 +1,5 @@
 /** Reverts the hosts that `returnAfter` would have reverted later, because their rollout is about to be superseded. */
+import { obstacleOnHost } from "../../domain/data-flow/gate/return-obstacles.ts";
 import { returnBeforeSuccessor } from "../../domain/data-flow/gate/unanswered.ts";
 import type { Db } from "../database.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
@@ -11,7 +12,7 @@ export async function returnDoubted(tx: Db, row: RolloutRow, now: Date): Promise
   const results = (await readDueChecks(tx, row, null, null)).flatMap((from): CheckResult[] => {
     const hasChange =
       from.isMember && from.direction === "forward" && ["health_wait", "succeeded"].includes(from.phase);
-    const check = hasChange && from.isConnected ? returnBeforeSuccessor(from.check) : undefined;
+    const check = hasChange ? returnBeforeSuccessor(from.check, obstacleOnHost(from.returnTarget, false)) : undefined;
     return check === undefined ? [] : [{ from, check, after: null, nextMs: now.getTime() }];
   });
   await writeChecks(tx, row, results, now);

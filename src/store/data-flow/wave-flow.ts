@@ -1,5 +1,5 @@
 /** The data flow checks of a wave taken together: for its gate, and for users. */
-import { FLOW_STATES, type FlowState } from "../../domain/data-flow/gate/flow-check.ts";
+import { FLOW_STATES, type FlowState, type NoReturn } from "../../domain/data-flow/gate/flow-check.ts";
 import {
   untestedIn,
   withoutError,
@@ -21,7 +21,8 @@ import { CURRENT_ATTEMPT } from "./flow-checks.ts";
 import type { WaveName } from "./comparison-hosts.ts";
 import { readKept, readStreams, releaseKept } from "./flow-streams.ts";
 import { SHOWN_STATE } from "./target-flow.ts";
-import { type UnconfirmedHost, describeAbandoned } from "../../domain/data-flow/gate/unanswered.ts";
+import { type UnconfirmedHost, describeAbandoned, describeNoReturn } from "../../domain/data-flow/gate/unanswered.ts";
+import { printableName } from "../../domain/explain/describe-headline.ts";
 import { headlineIn } from "./headline.ts";
 
 const NOTHING: GateFacts = { updated: 0, passed: 0, undecided: 0, whyNoEvidence: null };
@@ -133,11 +134,15 @@ export async function readWaveFlows(
     finding: string | null;
     error: string | null;
     returnsMs: number | null;
+    kept: { hostName: string; why: NoReturn } | null;
   }>(
-    `select x.wave, x.state, x.count, x.remarked, x."returnsMs", t.host_name || ': ' || (f.status->>'says') as finding, f.status->>'error' as error
+    `select x.wave, x.state, x.count, x.remarked, x."returnsMs", t.host_name || ': ' || (f.status->>'says') as finding, f.status->>'error' as error,
+        (select jsonb_build_object('hostName', host_name, 'why', k.status->'noReturn') from flow_checks k join targets using (fleet, n, host)
+          where (fleet, n, host) = ($1, $2, x.kept::uuid)) as kept
        from (select c.wave, ${SHOWN_STATE} as state, count(*)::int as count, count(*) filter (where c.status->>'says' <> '')::int as remarked,
                  min(c.host::text) filter (where c.status->>'says' <> '') as host,
-                    min((c.status->>'returnsMs')::float8) filter (where c.due_at is not null) as "returnsMs"
+                 min((c.status->>'returnsMs')::float8) filter (where c.due_at is not null and not c.status ? 'noReturn') as "returnsMs",
+                 min(c.host::text) filter (where c.due_at is not null and c.status ? 'noReturn') as kept
                from flow_checks c join waves w on (w.fleet, w.n, w.k) = (c.fleet, c.n, c.wave)
               where c.fleet = $1 and c.n = $2 group by 1, 2) x
          left join flow_checks f on (f.fleet, f.n, f.host) = ($1, $2, x.host::uuid)
@@ -153,11 +158,16 @@ export async function readWaveFlows(
   for (const [k, rows] of Map.groupBy(states.rows, ({ wave }) => wave)) {
     const rowOf = (state: FlowState) => rows.find((row) => row.state === state);
     const notable = NOTABLE.map(rowOf).find((row) => row?.finding != null);
-    const returnsMs = holds?.data_flow === undefined || ending != null ? null : rowOf("unconfirmed")?.returnsMs;
+    const isHeld = holds?.data_flow !== undefined && ending == null;
+    const returnsMs = isHeld ? rowOf("unconfirmed")?.returnsMs : null;
+    const kept = isHeld ? (rowOf("unconfirmed")?.kept ?? rowOf("backend")?.kept) : null;
     const partlyUnknown = rowOf("passed")?.remarked ?? 0;
     flows.set(k, {
       ...(partlyUnknown > 0 && { partlyUnknown }),
       ...(returnsMs != null && { returnsAt: new Date(returnsMs).toISOString() }),
+      ...(kept != null && {
+        noReturn: `${printableName(kept.hostName)} keeps the change: ${describeNoReturn(kept.why)}`,
+      }),
       counts: Object.fromEntries(FLOW_STATES.map((state) => [state, rowOf(state)?.count ?? 0])) as WaveFlow["counts"],
       updated: updated.get(k) ?? null,
       others: others.get(k) ?? null,

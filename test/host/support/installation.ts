@@ -27,6 +27,7 @@ export type Installation = {
   trustedRootFile: string;
   logFile: string;
   temporalAddress: string;
+  databaseUrl: string;
 };
 
 /** Stops the server's processes, runs `action`, and starts them again. */
@@ -90,8 +91,17 @@ export async function openInstallation(
   // Every commit of a test asks for a sync, so polling would only cost CPU.
   await editYaml(server.configFile, ["gitops", "pollInterval"], "1m");
   const { logFile, withoutServer } = await runServer(server, onEnd);
-  const [{ url }, { trustedRootFile }, { temporalAddress }] = [server, authority, services];
-  const installation = { url, adminToken, adminTokenFile, gitFolder, trustedRootFile, logFile, temporalAddress };
+  const [{ url }, { trustedRootFile }, { temporalAddress, databaseUrl }] = [server, authority, services];
+  const installation = {
+    url,
+    adminToken,
+    adminTokenFile,
+    gitFolder,
+    trustedRootFile,
+    logFile,
+    temporalAddress,
+    databaseUrl,
+  };
   return { installation, withoutServer };
 }
 

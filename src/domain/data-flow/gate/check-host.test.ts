@@ -7,7 +7,7 @@ import { baselineOf, NO_BASELINE, type Baseline, type HostState } from "./baseli
 import { checkHost } from "./check-host.ts";
 import { chooseBaseline, type EarlierCheck } from "./choose-baseline.ts";
 import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
-import { endCheck, startCheck, type FlowCheck, type FlowState } from "./flow-check.ts";
+import { endCheck, startCheck, type FlowCheck, type NoReturn, type FlowState } from "./flow-check.ts";
 import { declaredAllowances, freezeFlowPolicy } from "./flow-policy.ts";
 import { decideOnDoubts, shownFindings } from "./wave-flow.ts";
 
@@ -100,6 +100,7 @@ type Case = {
   change?: FlowChange;
   untested?: string[];
   heldMs?: number;
+  obstacle?: NoReturn;
   isWaived?: boolean;
   /** When a user accepts the allowances of the check. */
   resumeS?: number;
@@ -358,8 +359,14 @@ test.each<[string, Case, FlowState, number?]>([
   ],
   ["a doubt holds no rollout", { after: keeps(76), change: FILTERED, policy: { returnAfter: "1m" } }, "unconfirmed"],
   [
-    "a policy without returnAfter only holds",
-    { after: keeps(76), change: FILTERED, heldMs: 0, untilS: 4000 },
+    "nobody answers a hold under the default policy",
+    { after: keeps(76), change: FILTERED, heldMs: 60_000, untilS: 900 },
+    "regressed",
+    660,
+  ],
+  [
+    "a policy with returnAfter: never only holds",
+    { after: keeps(76), change: FILTERED, policy: { returnAfter: "never" }, heldMs: 0, untilS: 4000 },
     "unconfirmed",
   ],
   ["a loss that no counter explains takes two windows", { after: to({ otlp: [0, 0, 0] }) }, "regressed", 60],
@@ -907,4 +914,15 @@ test("a parallel pipeline hides no drop of an exporter whose own account is not 
     () => ({ accepted: 80, filtered, to: { otlp: [sent, 0, 0] } });
   const states = [run({ after: sends(80, 4), change }), run({ before: sends(72, 0), after: sends(68, 4), change })];
   expect(states.map(({ state }) => state)).toEqual(["passed", "unconfirmed"]);
+});
+
+test.each<[NoReturn, Partial<Case>]>([
+  ["never", { policy: { returnAfter: "never" } }],
+  ["no_version", { obstacle: "no_version" }],
+  ["growth", { after: to({ otlp: [160, 0, 0] }), change: DOUBLED }],
+  ["queue", { after: (s) => to({ otlp: [76, 0, s * 0.001] })(s), change: UNKNOWN_CHANGE }],
+  ["outage", { after: rejected, comparison: rejected }],
+])("a held host that is not reverted has the reason %s", (noReturn, it) => {
+  const check = run({ after: keeps(76), change: FILTERED, heldMs: 0, untilS: 900, ...it });
+  expect([check.noReturn, check.s]).toEqual([noReturn, 900]);
 });

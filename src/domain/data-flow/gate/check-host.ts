@@ -15,10 +15,12 @@ import type { ComparisonSamples } from "./comparison-hosts.ts";
 import { decide } from "./decide.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import type { FlowChange } from "./flow-change.ts";
-import { hasResult, isInOutage, isSettled, isUndecided, type FlowCheck, type GateFinding } from "./flow-check.ts";
+import { hasResult, isInOutage, isSettled, isUndecided, type FlowCheck } from "./flow-check.ts";
+import type { GateFinding, NoReturn } from "./flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
 import { isSameStream } from "./forecasts.ts";
 import { findingsOf } from "./released-checks.ts";
+import { wouldLoseQueue } from "./return-obstacles.ts";
 import { LATE_MS, lookbackMs, verdictWaitMs } from "./timing.ts";
 import { deliveredStreams, emptiedStreams, streamsOf } from "./touched-streams.ts";
 import { returnIfUnanswered } from "./unanswered.ts";
@@ -43,6 +45,8 @@ export type HostFacts = KnownServices & {
   untested?: readonly string[];
   /** Since when the gate has held the rollout. */
   heldMs?: number | undefined;
+  /** See `obstacleOnHost`. */
+  obstacle?: NoReturn | undefined;
   policy: FlowPolicy;
   nowMs: number;
 };
@@ -72,7 +76,11 @@ export function checkHost(facts: HostFacts, rules = RULES): Checked {
   const host = services === undefined ? scene : { ...scene, services, check: { ...scene.check, services } };
   const findings = applyRules(rules, host, facts.comparisonHosts);
   const verdict = decide({ ...host, findings, isWaived: facts.isWaived });
-  const check = { ...returnIfUnanswered(verdict, facts), strands: strandedByReturn(findings, facts.change) };
+  const obstacle = facts.obstacle ?? (wouldLoseQueue(findings, facts.change, ledger) ? "queue" : undefined);
+  const check = {
+    ...returnIfUnanswered(verdict, { ...facts, obstacle }),
+    strands: strandedByReturn(findings, facts.change),
+  };
   return { ...withFigures(check, host), ...scheduleNext(check, host) };
 }
 

@@ -25,6 +25,7 @@ type Case = {
   isUpgrade?: boolean;
   allowances?: Allowance[];
   untilS?: number;
+  heldMs?: number;
 };
 
 const topology = (receivers: object) =>
@@ -73,7 +74,7 @@ function run(it: Case) {
   const baseline = baselineOf(samplesOf(it, before, -1_200, 0), 0) ?? NO_BASELINE;
   const change = changeBetween(topology({ acme: {} }), topology(receivers), it.isUpgrade !== true);
   const policy = { ...freezeFlowPolicy(dataFlow.parse({})), allowances };
-  const fixed = { baseline, change, policy, offeredMs: 0, changedMs: 0, isWaived: false };
+  const fixed = { baseline, change, policy, offeredMs: 0, changedMs: 0, isWaived: false, heldMs: it.heldMs };
   let [check, wasHeld] = [startCheck(baseline, undefined), false];
   const passedS: number[] = [];
   for (let s = 20; s <= untilS; s += 20) {
@@ -184,9 +185,15 @@ test("the logged text is only in the error, and outlasts the reports that had it
   expect(JSON.stringify(rest)).not.toContain("planted");
 });
 
-test("a complaint reverts no host, and its text stays out of a revert for another loss", () => {
-  const held = run({ after: always({ error: "planted" }) });
-  expect([held.state, returnBeforeSuccessor(held)]).toEqual(["unconfirmed", undefined]);
-  const findings = (held.findings ?? []).flatMap((it) => [it, { ...it, rule: "lines_lost", result: "lost" } as const]);
-  expect(returnBeforeSuccessor({ ...held, findings })).toMatchObject({ state: "regressed", error: undefined });
+test("an unanswered complaint reverts the host, and its text stays out of the revert", () => {
+  const after = always({ error: "planted" });
+  const held = run({ after, heldMs: 100_000, untilS: 680 });
+  expect(held).toMatchObject({ state: "unconfirmed", returnsMs: 700_000 });
+  for (const check of [returnBeforeSuccessor(held), run({ after, heldMs: 100_000, untilS: 700 })])
+    expect(check).toMatchObject({ state: "regressed", cause: "unanswered", error: undefined, stream: "in logs acme" });
+});
+
+test("no later host has to deliver the data of a new receiver that complained", () => {
+  const held = run({ after: always({ id: "new" }), receivers: { acme: {}, new: {} } });
+  expect(returnBeforeSuccessor(held)).toMatchObject({ state: "regressed", stream: "" });
 });

@@ -34,6 +34,9 @@ export const isSettled = (state: FlowState): boolean => state === "passed" || st
  * `unanswered`: the host is `regressed` because of `returnAfter`, and no user has acted since. */
 export type DoubtCause = "metrics_off" | "blind" | "undelivered" | "rate" | "lost" | "next_fleet" | "unanswered";
 
+/** Why a held host is not reverted automatically. */
+export type NoReturn = "never" | "growth" | "outage" | "queue" | "no_version" | "no_config" | "offline" | "catch_up";
+
 /**
  * What a finding makes the gate do, strongest first. `compare` waits for the comparison hosts, `suspect` for a firm
  * result, `await` for traffic, and `recheck` for items on their way. With `excuse`, the host gives no evidence.
@@ -107,6 +110,8 @@ export type FlowCheck = {
   doubtedMs?: number | undefined;
   /** When `returnAfter` reverts the host, unless a user answers the hold. */
   returnsMs?: number | undefined;
+  /** While this is set, `returnsMs` does not apply. */
+  noReturn?: NoReturn | undefined;
   /** Set only for a regression. See `describeHarm`. */
   harm?: string;
   /** The exporter's own error. It is kept apart from `says`, which reaches notifications. */

@@ -7,6 +7,7 @@ import {
   DEFAULT_MAX_GROWTH,
   DEFAULT_MAX_STEP,
   keyOfDeclaration,
+  returnAfterMsOf,
   type DataFlowSpec,
   type Declaration,
 } from "../../gitops/kinds/data-flow.ts";
@@ -96,7 +97,8 @@ export type FlowPolicy = {
   maxMemoryGrowth: number;
   maxStep?: number;
   maxGrowth?: number;
-  returnAfterMs?: number;
+  /** Absent for `never`. */
+  returnAfterMs?: number | undefined;
   onNoEvidence: "hold" | "continue";
   /**
    * The entries of `dataFlow.expected`. They become allowances when the rollout starts, unless an earlier rollout has
@@ -123,7 +125,7 @@ export const freezeFlowPolicy = (spec: DataFlowSpec): FlowPolicy => ({
   ...(spec.maxStep !== undefined && { maxStep: fractionOf(spec.maxStep) }),
   ...(spec.maxGrowth !== undefined && { maxGrowth: fractionOf(spec.maxGrowth) }),
   ...(spec.expected !== undefined && { declared: spec.expected }),
-  ...(spec.returnAfter !== undefined && { returnAfterMs: durationMs(spec.returnAfter) }),
+  returnAfterMs: returnAfterMsOf(spec),
   onNoEvidence: spec.onNoEvidence,
   allowances: SIGNALS.flatMap((signal) => {
     const drop = spec.expectedDrops?.[signal];

@@ -1,58 +1,76 @@
-/** With `returnAfter`, a host that may be losing data does not keep the change while nobody answers the hold. */
+/** A host that may be losing data does not keep the change while nobody answers the hold. */
 import { lengthText } from "../../explain/explain-time.ts";
-import { isStop, settle, type FlowCheck } from "./flow-check.ts";
+import { isStop, settle, type FlowCheck, type NoReturn } from "./flow-check.ts";
 import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { lostStream } from "./losses.ts";
 import { plural } from "../../plural.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 
 const isRise = ({ of }: Allowance): boolean => of === "growth" || of === "surge";
-const mayBeLoss = (allowances: readonly Allowance[]): boolean => allowances.length === 0 || !allowances.every(isRise);
 
-const mayLoseData = ({ state, cause, allowances }: FlowCheck): boolean =>
-  state === "unconfirmed" && (cause === "lost" || mayBeLoss(allowances));
-
-/** A complaint only holds, so it must not be all that makes a host look like losing data. */
-function isReturnable(check: FlowCheck): boolean {
-  const results = (check.findings ?? []).filter(isStop).map(({ result }) => result);
-  return (
-    mayLoseData(check) && !(results.includes("failing") && results.every((it) => it === "failing" || it === "grown"))
-  );
+/** Only a hold for growth alone rules a loss out. Checks of releases up to 0.5.0 have allowances, but no findings. */
+function mayLoseData({ state, cause, allowances, findings = [] }: FlowCheck): boolean {
+  if (state !== "unconfirmed") return false;
+  const stops = findings.filter(isStop);
+  if (stops.length > 0) return stops.some(({ result, rule }) => result !== "grown" || rule === "memory_grew");
+  return cause === "lost" || allowances.length === 0 || !allowances.every(isRise);
 }
 
-function returned(check: FlowCheck, when: string): FlowCheck {
-  const loss = check.allowances.find((it) => !isRise(it) && it.of !== "complaints" && it.of !== "next_fleet");
-  const stream = loss === undefined ? check.stream : lostStream(loss);
-  const says = `${check.says}; nobody answered the hold ${when}`;
-  return {
-    ...settle(check, "regressed", says),
-    // The error of a revert goes into the rollout's history, which must not quote a component's log.
-    ...(check.findings?.some(({ rule }) => rule === "component_complains") && { error: undefined }),
-    harm: "may have lost data",
-    stream,
-    cause: "unanswered",
-    returnsMs: undefined,
-  };
+/** The traffic that a later host must deliver. A fix may remove a new component that complained, so that names none. */
+function streamToProve({ allowances, findings = [], stream }: FlowCheck): string | undefined {
+  const loss = allowances.find((it) => !isRise(it) && it.of !== "complaints" && it.of !== "next_fleet");
+  if (loss !== undefined) return lostStream(loss);
+  const first = findings.find(isStop);
+  return first?.result === "failing" && first.site.was === undefined ? "" : stream;
 }
+
+const returned = (check: FlowCheck, when: string): FlowCheck => ({
+  ...settle(check, "regressed", `${check.says}; nobody answered the hold ${when}`),
+  // The error of a revert goes into the rollout's history, which must not quote a component's log.
+  ...(check.findings?.some(({ rule }) => rule === "component_complains") && { error: undefined }),
+  harm: "may have lost data",
+  stream: streamToProve(check),
+  cause: "unanswered",
+  returnsMs: undefined,
+  noReturn: undefined,
+});
 
 /** `heldMs`: since when the gate has held the rollout. */
-export function returnIfUnanswered(
-  check: FlowCheck,
-  { policy: { returnAfterMs }, heldMs, nowMs }: { policy: FlowPolicy; heldMs?: number | undefined; nowMs: number },
-): FlowCheck {
-  const doubtedMs = check.state === "unconfirmed" ? (check.doubtedMs ?? nowMs) : undefined;
-  if (returnAfterMs === undefined || !isReturnable(check)) return { ...check, doubtedMs, returnsMs: undefined };
-  if (heldMs === undefined) return { ...check, doubtedMs };
+type Hold = { policy: FlowPolicy; heldMs?: number | undefined; obstacle?: NoReturn | undefined; nowMs: number };
+
+export function returnIfUnanswered(verdict: FlowCheck, { policy, heldMs, obstacle, nowMs }: Hold): FlowCheck {
+  const [{ state }, { returnAfterMs }] = [verdict, policy];
+  const doubtedMs = state === "unconfirmed" ? (verdict.doubtedMs ?? nowMs) : undefined;
+  const check = { ...verdict, doubtedMs, returnsMs: undefined, noReturn: undefined };
+  if (state === "backend") return { ...check, noReturn: "outage" };
+  if (doubtedMs === undefined) return check;
+  if (!mayLoseData(check)) return { ...check, noReturn: "growth" };
+  if (returnAfterMs === undefined) return { ...check, noReturn: "never" };
   // A time that users have been told does not move.
-  const returnsMs = check.returnsMs ?? Math.max(heldMs, doubtedMs ?? nowMs) + returnAfterMs;
-  return nowMs < returnsMs
-    ? { ...check, doubtedMs, returnsMs }
-    : returned(check, `within ${lengthText(returnAfterMs)}`);
+  const returnsMs =
+    verdict.returnsMs ?? (heldMs === undefined ? undefined : Math.max(heldMs, doubtedMs) + returnAfterMs);
+  const isDue = heldMs !== undefined && obstacle === undefined && nowMs >= (returnsMs ?? Infinity);
+  return isDue ? returned(check, `within ${lengthText(returnAfterMs)}`) : { ...check, returnsMs, noReturn: obstacle };
 }
 
 /** A new commit ends the check, and its own rollout may wait for days. Undefined if the host keeps the change. */
-export const returnBeforeSuccessor = (check: FlowCheck): FlowCheck | undefined =>
-  isReturnable(check) ? returned(check, "before the next commit") : undefined;
+export const returnBeforeSuccessor = (check: FlowCheck, obstacle?: NoReturn): FlowCheck | undefined =>
+  mayLoseData(check) && obstacle === undefined && check.noReturn !== "queue"
+    ? returned(check, "before the next commit")
+    : undefined;
+
+const WHY_NOT: Readonly<Record<NoReturn, string>> = {
+  never: "this rollout's policy has returnAfter turned off",
+  growth: "the hold is for more data, not for a loss",
+  outage: "other hosts have the same trouble, and a restart could discard queued data",
+  queue: "a revert would lose the data that an exporter has queued for its backend",
+  no_version: "the host cannot return to its previous version",
+  no_config: "the host has no earlier configuration to return to",
+  offline: "the host is offline",
+  catch_up: "a catch-up applies the last known good state",
+};
+
+export const describeNoReturn = (why: NoReturn): string => `no revert is scheduled, because ${WHY_NOT[why]}`;
 
 export type UnconfirmedHost = { hostName: string; check: FlowCheck };
 

@@ -110,6 +110,8 @@ export type WaveFlow = {
   error?: string;
   /** When `returnAfter` reverts the first of the wave's hosts. */
   returnsAt?: string;
+  /** Says why a held host is not reverted. */
+  noReturn?: string;
   /** The touched streams that no changed host has delivered. Set only on the latest wave. */
   untested?: string[];
   /** Those that are worth a warning. Absent up to 0.5.0. */
@@ -187,7 +189,7 @@ export const summarizeWaveFlow = (flow: WaveFlow): string[] => linesOf(flow, (gr
 export const withoutError = ({ error: _error, ...flow }: WaveFlow): WaveFlow => flow;
 
 function linesOf(flow: WaveFlow, figuresOf: (group: GroupFlow) => string[]): string[] {
-  const { counts, updated, others, finding, error, returnsAt, partlyUnknown = 0 } = flow;
+  const { counts, updated, others, finding, error, returnsAt, noReturn, partlyUnknown = 0 } = flow;
   const untested = flow.notablyUntested ?? flow.untested ?? [];
   const whole = { ...counts, passed: counts.passed - partlyUnknown };
   const states = FLOW_STATES.filter((state) => whole[state] > 0).map(
@@ -203,6 +205,7 @@ function linesOf(flow: WaveFlow, figuresOf: (group: GroupFlow) => string[]): str
     ...(returnsAt === undefined
       ? []
       : [`a held host is reverted at ${formatTime(returnsAt)}, unless someone answers the hold`]),
+    ...(noReturn === undefined ? [] : [noReturn]),
     ...(untested.length === 0
       ? []
       : [`untested, because no changed host has passed its check with this traffic: ${untested.join("; ")}`]),

@@ -58,6 +58,27 @@ function ratesBeside(shown: HostResult, all: readonly HostResult[]): Rates {
   };
 }
 
+/** Smaller changes are mostly noise. */
+const NOTABLE = 0.8;
+
+const FALLS = {
+  less: { label: "Sending less", sentence: "Sending less" },
+  shifted: {
+    label: "Less; the host's input has changed",
+    sentence: "Less on the changed hosts, maybe only because senders have moved",
+  },
+  early: { label: "Less so far", sentence: "Less so far, maybe only because of a pause" },
+} as const;
+
+const keptOf = ({ before, after }: Pick<ServiceRow, "before" | "after">): number =>
+  before ? (after ?? before) / before : 1;
+
+/** A few items of a service, such as `up` of a failing scrape, do not make it seen. */
+function fallOf(it: Rates & Pick<ServiceRow, "state">): keyof typeof FALLS | undefined {
+  if (it.state !== "delivered" || keptOf(it) >= (it.isLess ? NOTABLE : 0.5)) return undefined;
+  return it.isShifted ? "shifted" : it.isLess ? "less" : "early";
+}
+
 /** Worst first. A service that one host delivers is not unknown, but a loss on one host is a loss. */
 export function serviceRows(results: readonly HostResult[], common: readonly CommonRate[]): ServiceRow[] {
   const byKey = new Map(common.map(({ key, ...rates }) => [key, rates]));
@@ -69,8 +90,9 @@ export function serviceRows(results: readonly HostResult[], common: readonly Com
     if (shown === undefined) return [];
     const { signal, name, state } = shown;
     const rates: Rates = (state === "delivered" && byKey.get(key)) || ratesBeside(shown, all);
+    const fall = fallOf({ state, ...rates });
     const shifted = state === "delivered" && rates.isShifted && "Seen; the host's input has changed";
-    const label = shown.isBack === true ? IS_BACK : shifted || LABELS[state];
+    const label = shown.isBack === true ? IS_BACK : (fall && FALLS[fall].label) || shifted || LABELS[state];
     return { signal, name, state, label, ...rates };
   });
   return rows.toSorted((a, b) => worstFirst(a, b) || (b.before ?? 0) - (a.before ?? 0) || (a.name < b.name ? -1 : 1));
@@ -87,8 +109,6 @@ const GROUPS: [label: string, states: ServiceState[]][] = [
   ["Not seen since the change, so unknown", ["awaited", "unknown", "ended"]],
   ["Moved to other hosts, so unknown", ["moved"]],
 ];
-/** Smaller changes are mostly noise. */
-const NOTABLE = 0.8;
 
 type Counted = Record<"counted" | "checked", number> & { findings?: readonly GateFinding[] };
 
@@ -109,10 +129,13 @@ export function describeImpact(
     `${quoteName(name)} (${signal}${after && before ? ` ${changeText(after / before - 1)}` : ""})`;
   const sentence = (label: string, own: readonly ServiceRow[]): string[] =>
     own.length === 0 ? [] : [`${label}: ${shortList(own.map(named))}.`];
-  const keptOf = ({ before, after }: ServiceRow): number => (after ?? 0) / (before ?? 1);
-  const less = compared
-    .filter((it) => it.state === "delivered" && it.isLess && keptOf(it) < NOTABLE)
-    .toSorted((a, b) => keptOf(a) - keptOf(b));
+  const leastFirst = compared.toSorted((a, b) => keptOf(a) - keptOf(b));
+  const falling = Object.entries(FALLS).flatMap(([fall, it]) =>
+    sentence(
+      it.sentence,
+      leastFirst.filter((row) => fallOf(row) === fall),
+    ),
+  );
   const { back = [], others = [] } = Object.groupBy(compared, (it) => (it.label === IS_BACK ? "back" : "others"));
   const missing = [
     ...sentence(IS_BACK, back),
@@ -127,22 +150,16 @@ export function describeImpact(
     counted < checked ? `${counted} of ${plural(checked, "changed host")}` : plural(counted, "changed host");
   const absent = lost.filter((name) => !rows.some((it) => it.name === name));
   if (absent.length > 0) missing.unshift(`Lost earlier with this change, and not seen since: ${servicesText(absent)}.`);
-  const seen = findings.some(isBehindCounts)
-    ? `The counts of ${hosts} are taken before the export, so they do not show which services arrive.`
+  const losses = [...missing, ...falling];
+  if (missing.length === 0 && findings.some(isBehindCounts))
+    return [
+      `The counts of ${hosts} are taken before the export, so they do not show which services arrive.`,
+      ...falling,
+    ].join(" ");
+  if (losses.length > 0) return [...losses, ...(counted < checked ? [`Counted on ${hosts}.`] : [])].join(" ");
+  return findings.some((it) => isStop(it) && it.result !== "grown")
+    ? `The counts of ${hosts} do not show which services the trouble affects.`
     : `Every service of ${hosts} has been seen ${counted > 1 ? "on at least one of them" : "there"} since the change.`;
-  const head = missing.length === 0 ? [seen] : missing;
-  return [
-    ...head,
-    ...sentence(
-      "Sending less",
-      less.filter((it) => !it.isShifted),
-    ),
-    ...sentence(
-      "Less on the changed hosts, maybe only because senders have moved",
-      less.filter((it) => it.isShifted),
-    ),
-    ...(missing.length > 0 && counted < checked ? [`Counted on ${hosts}.`] : []),
-  ].join(" ");
 }
 
 /** No threshold tolerates a lost service, and no override of the gate covers it. */

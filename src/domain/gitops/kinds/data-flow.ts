@@ -1,8 +1,8 @@
 /** The `dataFlow` field of a RolloutPolicy. */
 import { z } from "zod";
 import { SIGNALS } from "../../data-flow/summary.ts";
-import { parseDuration } from "../duration.ts";
-import { duration, refuse } from "./fields.ts";
+import { durationMs, parseDuration } from "../duration.ts";
+import { duration, durationOrNever, refuse } from "./fields.ts";
 
 const PERCENT = /^(?:100|\d{1,2}(?:\.\d{1,3})?)%$/;
 const PERCENT_ERROR = 'must be a percentage from "0%" to "100%"';
@@ -15,6 +15,7 @@ const growth = z
 const expectedDrop = (signal: string) =>
   percent.optional().meta({ description: `Share of ${signal} that a change may drop on purpose.`, examples: ["90%"] });
 
+export const DEFAULT_RETURN_AFTER = "10m";
 export const DEFAULT_FORECAST_MARGIN = "10%";
 
 const CHANGE_ERROR = 'must be a whole percentage from "-100%" up, such as "-38%", "0%" or "+100%"';
@@ -157,10 +158,9 @@ export const dataFlow = z
     maxMemoryGrowth: growth.default("50%").meta({
       description: "How much the collector's memory may grow. Growth of up to 100 MiB is always allowed.",
     }),
-    returnAfter: duration.optional().meta({
-      description:
-        "How long a hold for a suspected loss may go unanswered. Then its hosts are reverted, and the rollout stays stopped. Never if unset.",
-      examples: ["1h"],
+    returnAfter: durationOrNever.optional().meta({
+      description: `How long a hold for a suspected loss may go unanswered. Then its hosts are reverted, and the rollout stays stopped. ${DEFAULT_RETURN_AFTER} if unset.`,
+      examples: ["1h", "never"],
     }),
     onNoEvidence: z.enum(["hold", "continue"]).default("continue").meta({
       description:
@@ -184,6 +184,10 @@ export const dataFlow = z
       context.addIssue({ ...refuse("invalid_value", "must be at least twice the window"), path: ["maxWait"] });
   });
 export type DataFlowSpec = z.output<typeof dataFlow>;
+
+/** Undefined for `never`. */
+export const returnAfterMsOf = ({ returnAfter = DEFAULT_RETURN_AFTER }: DataFlowSpec): number | undefined =>
+  returnAfter === "never" ? undefined : durationMs(returnAfter);
 
 const DEFAULT_GATE = dataFlow.parse({});
 /** The settings of a policy's data flow gate. Undefined only if the policy has opted out. */

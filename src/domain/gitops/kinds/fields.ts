@@ -51,6 +51,14 @@ export const duration = z
   })
   .meta({ title: "duration", pattern: DURATION.source, examples: ["90s", "5m", "1h30m"] });
 
+export const durationOrNever = z
+  .string()
+  .refine((text) => text === "never" || parseDuration(text) !== undefined, {
+    error: "must be never, or a duration such as 90s, 5m or 1h30m",
+    params: { expected: "duration" },
+  })
+  .meta({ title: "duration or never", pattern: `^never$|${DURATION.source}` });
+
 const SHARE = /^(?:\d{1,7}|\d{1,3}(?:\.\d{1,3})?%)$/;
 export const share = z
   .union([z.int().min(0), z.string().meta({ pattern: SHARE.source })], {

@@ -19,6 +19,10 @@ const TONES: Partial<Record<string, string>> = {
   delivered: "ok",
 };
 
+/** A service that still sends, but far less, is not shown as healthy. */
+const toneOf = ({ state, before, after }: { state: string; before: number | null; after: number | null }): string =>
+  state === "delivered" && after !== null && after < 0.5 * (before ?? 0) ? "warning" : (TONES[state] ?? "none");
+
 const rate = (value: number | null): string | null => (value === null ? null : perSecond(value));
 
 type Row = { name: string | null; signal?: string };
@@ -89,7 +93,7 @@ export const RolloutServices = ({ services }: { services: Rollout["services"] })
           { title: "Before", right: true, cell: (it) => rate(it.before) },
           { title: "After", right: true, cell: (it) => rate(it.after) },
           { title: "Hosts", right: true, cell: (it) => number(it.hosts) },
-          { title: "Result", cell: (it) => <Badge state={TONES[it.state] ?? "none"} label={it.label} /> },
+          { title: "Result", cell: (it) => <Badge state={toneOf(it)} label={it.label} /> },
         ]}
       />
     </Card>

@@ -8,6 +8,7 @@ import { declaredAllowances, freezeFlowPolicy } from "../../gate/flow-policy.ts"
 import type { FlowSample } from "../../summary.ts";
 import { topologyOf } from "../../topology.ts";
 import { serviceRates } from "../../services/rates.ts";
+import { describeImpact, serviceRows } from "../../services/impact.ts";
 import { ServiceTally } from "../../services/tally.ts";
 import { servicesBaseline, withEarlierHabits } from "../../services/baseline.ts";
 
@@ -76,16 +77,19 @@ type Options = {
   isWaived?: boolean;
   minutes?: number;
   isScraped?: boolean;
+  /** The jobs of a scraper that the change does not edit. */
+  jobs?: string[];
   after?: Partial<FlowSample>;
 };
 
 /** The check some minutes after a filter was added. */
 function checkOf(
   traffic: Traffic,
-  { other, expected = [], proved, hasMoved, isWaived = false, minutes = 6, after, isScraped }: Options = {},
+  { other, expected = [], proved, hasMoved, isWaived = false, minutes = 6, after, isScraped, jobs }: Options = {},
 ) {
   const frozen = freezeFlowPolicy(dataFlow.parse({ expected }));
-  const own = samplesOf(traffic, minutes * MINUTE, true).map((it) => (it.atMs > 0 ? { ...it, ...after } : it));
+  const quiet = jobs && { complaints: { isFromStart: true, rows: [] } };
+  const own = samplesOf(traffic, minutes * MINUTE, true).map((it) => ({ ...it, ...(it.atMs > 0 ? after : quiet) }));
   const pastOf = (all: FlowSample[]) =>
     baselineOf(
       all.filter(({ atMs }) => atMs <= 0),
@@ -107,6 +111,11 @@ function checkOf(
       isChanged: true,
       before: { ...it.before, everyMs: TICK_MS },
       after: { ...it.after, everyMs: TICK_MS },
+    });
+  for (const it of jobs ? fixed.change.inputs : [])
+    Object.assign(it, {
+      before: { ...it.before, everyMs: TICK_MS, jobs },
+      after: { ...it.after, everyMs: TICK_MS, jobs },
     });
   let check = startCheck(fixed.baseline, undefined);
   for (let nowMs = TICK_MS; nowMs <= minutes * MINUTE && check.state !== "regressed"; nowMs += TICK_MS) {
@@ -384,4 +393,38 @@ test.each<[string, Traffic, true | undefined]>([
 ])("only a real fall is listed as one: a service that %s", (_, traffic, isLess) => {
   const audit = checkOf(traffic, { minutes: 7 }).services?.find(({ name }) => name === "audit");
   expect([audit?.state, audit?.isLess]).toEqual(["delivered", isLess]);
+});
+
+const FAILED_SCRAPE = { kind: "receiver", id: "otlp", type: "log", key: "a", count: 1 } as const;
+const FAILS: Options = { jobs: ["shop", "audit"], after: { complaints: { isFromStart: true, rows: [FAILED_SCRAPE] } } };
+const ONLY_UP = then({ shop, audit: 5 }, { shop, audit: 45 });
+
+function shownFor(traffic: Traffic, options: Options): { message: string; labels: string[] } {
+  const { services = [], findings = [] } = checkOf(traffic, options);
+  const rows = serviceRows(
+    services.map((it) => ({ ...it, offeredMs: 0 })),
+    [],
+  );
+  const labels = rows.flatMap(({ name, label }) => (name === "audit" ? label : []));
+  return { message: describeImpact(rows, { counted: 1, checked: 1, findings }), labels };
+}
+
+test.each<[string, Traffic, string]>([
+  ["keeps only its status series", ONLY_UP, "unconfirmed fell silence"],
+  [
+    "was uneven",
+    (ms) => (ms < -20 * MINUTE && ms > -30 * MINUTE ? { shop, audit: 5 } : ONLY_UP(ms)),
+    "unconfirmed fell silence",
+  ],
+  ["had arrived in full", (ms) => ONLY_UP(ms - 3 * MINUTE), "unconfirmed fell silence"],
+  ["is not the one that fails", then({ shop, audit: 45 }, { shop, audit: 45 }), "unconfirmed delivered"],
+])("at an unedited scraper that complains, a job that %s", (_, traffic, expected) => {
+  expect(outcome(traffic, FAILS)).toBe(expected);
+  expect(shownFor(traffic, FAILS).message).not.toContain("Every service");
+});
+
+test("a service that falls is not called seen, even if the gate does not blame the change", () => {
+  expect(outcome(ONLY_UP, {})).toBe("passed delivered");
+  expect(shownFor(ONLY_UP, {})).toEqual({ message: "Sending less: audit (logs −89%).", labels: ["Sending less"] });
+  expect(shownFor(then(USUAL), {}).message).toContain("Every service");
 });

@@ -72,7 +72,7 @@ export function compareServices(
       const verdict: Verdict = !isComparable(habit)
         ? { state: count > 0 ? "delivered" : "unknown" }
         : count > 0
-          ? evaluateAmount(count, at)
+          ? (evaluateFailingJob(at) ?? evaluateAmount(count, at))
           : evaluateSilence(withSourceHabit(withYoungHabit(at, moved.includes(key))));
       return {
         ...id,
@@ -258,6 +258,21 @@ function evaluateSilence(at: Case): Verdict {
       isCounted && isRegular && !outlet.hasRest && !habit.young ? "count" : isProved && !isUnnamed ? "host" : "silence",
     drop: 1,
   };
+}
+
+/**
+ * A failing scrape still yields `up` and four other series, so its job never falls silent. The scraper's complaint says
+ * that the fall is no chance, so it counts even if the job was uneven or had arrived in full, or the scraper is unedited.
+ */
+function evaluateFailingJob(at: Case): Verdict | undefined {
+  const { habit, outlet, host } = at;
+  if (!outlet.failingJobs.includes(habit.name)) return undefined;
+  const windowMs = Math.max(60_000, 2 * (habit.pauseMs ?? 0));
+  const { total } = host.ledger.window(windowMs);
+  const [count, usual] = [countIn(total, at) / outlet.counted, (habit.rate * total.ms) / 1000];
+  const least = 0.5 * usual * Math.min(outlet.passed, 1 - at.drop);
+  if (!covers(total.ms, windowMs) || least < MIN_ITEMS || count >= least) return undefined;
+  return { state: "fell", basis: at.isProved ? "host" : "silence", drop: measuredDrop(count, usual) };
 }
 
 function evaluateAmount(count: number, at: Case): Verdict {

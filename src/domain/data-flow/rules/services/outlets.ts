@@ -3,7 +3,7 @@ import { isLimiter, isLocalExporter, warmsUp } from "../../components.ts";
 import { pairOf, successorsOf } from "../../gate/flow-change.ts";
 import { keptShare } from "../../gate/routes.ts";
 import { acceptedBy, deliveringExporters, exportedBy, ratio, sumOf, type Ledger } from "../../ledger.ts";
-import type { Scene } from "../scene.ts";
+import type { HostScene, Scene } from "../scene.ts";
 import { SIGNALS, type Signal } from "../../summary.ts";
 import { lacksName, rateOf, unnamedIn, type GroupBaseline, type ServicesBaseline } from "../../services/baseline.ts";
 import { itemsIn, type ServiceCounts, type ServiceGroup } from "../../services/counts.ts";
@@ -47,6 +47,8 @@ export type Outlet = {
   /** The edited path drops some items. */
   hasDrops: boolean;
   isScrapeEdited: boolean;
+  /** The earlier jobs of the scrapers that have begun to complain. Empty if the change makes scrapes rarer. */
+  failingJobs: readonly string[];
   /** A connector makes some of its items from another signal. */
   isDerived: boolean;
   /** The host gets this signal from senders, which may also connect to other hosts. */
@@ -69,7 +71,7 @@ export const hasLostCounts = ({ samples, recent }: Ledger): boolean =>
     ({ accepted, filtered, exporters }) => accepted > filtered && sumOf([...exporters.values()], (it) => it.sent) > 0,
   );
 
-export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: Scene): Outlet[] {
+export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: HostScene): Outlet[] {
   const known = new Set(earlier.groups.flatMap((it) => it.services.map(({ name }) => name)));
   return earlier.groups.flatMap((before) =>
     deliveringExporters(before.exporters).map((id): Outlet => {
@@ -106,6 +108,7 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
         isScrapeEdited: change.inputs.some(
           (it) => it.signal === signal && it.isChanged && (it.after?.everyMs ?? 0) > 0,
         ),
+        failingJobs: slowedScrapeMs(signal, scene) === 0 ? failingJobs(signal, scene) : [],
         isDerived: pair?.after?.isDerived === true,
         hasRest: own.some(({ rest }) => rest > 0),
         ...editsOf(signal, id, scene),
@@ -114,6 +117,15 @@ export function outletsOf(earlier: ServicesBaseline, now: ServiceCounts, scene: 
     }),
   );
 }
+
+const failingJobs = (signal: Signal, { change, check: { findings = [] } }: HostScene): string[] =>
+  change.inputs.flatMap(({ before, after, ...it }) => {
+    const complains = findings.some(
+      ({ rule, action, site }) =>
+        rule === "component_complains" && action === "hold" && site.kind === "receiver" && site.id === after?.id,
+    );
+    return it.signal === signal && complains && after?.isShared !== true ? (before?.jobs ?? []) : [];
+  });
 
 function shiftOf(
   { signal, services }: GroupBaseline,

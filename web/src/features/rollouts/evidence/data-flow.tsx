@@ -65,6 +65,7 @@ function WaveFigures({ rollout }: { rollout: Rollout }) {
           Unless someone answers the hold, the host is reverted at <Until at={flow.returnsAt} />.
         </p>
       )}
+      {flow.noReturn !== undefined && <p className="break">{flow.noReturn}.</p>}
       {flow.notablyUntested !== undefined && flow.notablyUntested.length > 0 && (
         <p className="break">
           <strong>Untested:</strong> no changed host has passed its check with {flow.notablyUntested.join("; ")}.
