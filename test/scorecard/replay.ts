@@ -5,7 +5,8 @@ import { RULES } from "../../src/domain/data-flow/rules/table.ts";
 import { trafficKeys } from "../../src/domain/data-flow/streams.ts";
 import type { FlowSample } from "../../src/domain/data-flow/summary.ts";
 import { topologyOf } from "../../src/domain/data-flow/topology.ts";
-import { dataFlow } from "../../src/domain/gitops/kinds/data-flow.ts";
+import { dataFlow, gateOf } from "../../src/domain/gitops/kinds/data-flow.ts";
+import { rolloutPolicySpec } from "../../src/domain/gitops/kinds/rollout-policy.ts";
 import type { GateVerdict } from "../../src/domain/rollout/verdict.ts";
 import { baselineOf, NO_BASELINE } from "../../src/domain/data-flow/gate/baseline.ts";
 import {
@@ -46,14 +47,10 @@ import {
 import { serviceKey } from "../../src/domain/data-flow/services/result.ts";
 
 const STARTER_FILE = new URL("../../examples/starter/policies/careful.yaml", import.meta.url);
-const STARTER_SPEC = valueAt(parse(readFileSync(STARTER_FILE, "utf8")), ["spec"]) as {
-  dataFlow: object;
-  healthWait: string;
-  waves: [{ bake: string }];
-};
-const STARTER = STARTER_SPEC.dataFlow;
+const STARTER_SPEC = rolloutPolicySpec.parse(valueAt(parse(readFileSync(STARTER_FILE, "utf8")), ["spec"]));
+const STARTER = gateOf(STARTER_SPEC);
 const HEALTH_WAIT_MS = durationMs(STARTER_SPEC.healthWait);
-export const STARTER_BAKE_MS = durationMs(STARTER_SPEC.waves[0].bake);
+export const STARTER_BAKE_MS = durationMs(STARTER_SPEC.waves[0]?.bake ?? "0s");
 const STEP_MS = 500;
 
 /**
