@@ -2,6 +2,7 @@
 import { isFailedPhase } from "../../domain/rollout/phases.ts";
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import { hasNewInventory, isRedefined } from "../../domain/commit/fleet-inputs.ts";
+import { countsServices } from "../../domain/fleet/count-services.ts";
 import { forgetAfterMsOf } from "../../domain/fleet/ephemeral.ts";
 import { followsOf } from "../../domain/promotion/follows.ts";
 import { ownGoodOf } from "../../domain/rollout/plan/host-goal.ts";
@@ -353,7 +354,7 @@ async function readProven(
     ]),
   );
   const of = (uid: string): WantedState | null => states.get(uid) ?? null;
-  if (fleet.spec.countServices === undefined) return { of, newcomers: new Set(), configs: new Map() };
+  if (!countsServices(fleet)) return { of, newcomers: new Set(), configs: new Map() };
   // The counting also depends on the version that a host returns to.
   const read = await readBaselineStates(db, baseline, agents, () => false, proven);
   return { ...read, of: (uid, returnsTo = null) => (returnsTo === null ? null : read.of(uid, returnsTo)) ?? of(uid) };

@@ -49,7 +49,7 @@ import { willStop } from "../../domain/data-flow/predict/predict-gate.ts";
 import { addLinkWarnings } from "./preview-links.ts";
 import { addTraffic } from "./preview-traffic.ts";
 import { declaredEffect } from "../../domain/data-flow/gate/forecasts.ts";
-import { addUncounted } from "./preview-counting.ts";
+import { addCounting } from "./preview-counting.ts";
 import { isRedefined } from "../../domain/commit/fleet-inputs.ts";
 
 export type Preview = {
@@ -176,7 +176,7 @@ async function previewFleets(
   }
   await addEffects(tx, fleets, { snapshot, agents, work }, configs);
   const edited = fleets.filter((it) => it.targets.length > 0 || isRedefined(applied, snapshot, it.fleet));
-  addUncounted(edited, work, configs);
+  await addCounting(tx, edited, work, configs);
   await addLinkWarnings(tx, fleets, snapshot, configs);
   await addRestartLosses(tx, fleets, configs);
   await addTraffic(tx, fleets, now);

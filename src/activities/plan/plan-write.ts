@@ -1,6 +1,7 @@
 /** Writes the plans of a set of fleets in the caller's transaction, which has locked their rows. */
 import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "../../domain/fleet/assign.ts";
+import { beforeCountingToStore } from "../../domain/fleet/count-services.ts";
 import { forgetAfterMsOf } from "../../domain/fleet/ephemeral.ts";
 import { isHeld, withoutHold } from "../../domain/rollout/holds.ts";
 import type { FleetPlan } from "../../domain/rollout/plan/plan.ts";
@@ -34,13 +35,18 @@ import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type Baseline, type BlockedChange, snapshotIdOf } from "../../store/rollout/rollouts.ts";
 import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
+import { isCounted, type Configs } from "../../store/plan/baseline-states.ts";
 import type { FleetInput } from "./plan-input.ts";
 import { recordLosses, type LossContext } from "./plan-losses.ts";
 import { returnDoubted } from "../../store/data-flow/return-doubted.ts";
 import { forgetDeletedFleet } from "../../store/plan/recreated-fleets.ts";
 
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
-export type WriteContext = LossContext & { assigned: ReadonlyMap<string, Assignment>; commit: string };
+export type WriteContext = LossContext & {
+  assigned: ReadonlyMap<string, Assignment>;
+  commit: string;
+  configs: Configs;
+};
 
 /** Returns the names of the created and the superseded rollouts. */
 export async function writePlans(
@@ -277,7 +283,10 @@ const arrivalsOf = ({ work: { fleet, hosts }, wantedOf }: PlannedFleet): Placeme
   hosts.flatMap(({ agent: { uid } }) => (wantedOf(uid)?.fleet === fleet.name ? [] : { host: uid, fleet: fleet.name }));
 
 /** The desired-state rows that need an update. */
-function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit }: WriteContext): DesiredState[] {
+function wantedOf(
+  { work, decided, wantedOf }: PlannedFleet,
+  { assigned, commit, configs }: WriteContext,
+): DesiredState[] {
   const { fleet, hosts } = work;
   const distribution = work.wants?.distribution ?? null;
   const left = new Map(decided.leftOut.map((one) => [one.host, one]));
@@ -292,6 +301,10 @@ function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit 
       config: want.config,
       renderError: error,
       failureDomain,
+      beforeCounting: beforeCountingToStore(fleet, agent, {
+        isNew: !agent.hasConfig && (wantedOf(agent.uid)?.config ?? null) === null && want.config !== null,
+        counts: () => isCounted(configs, want.config),
+      }),
       commit,
       left: why === undefined ? null : { code: why.code, message: why.message },
     };

@@ -1,4 +1,5 @@
 /** The effects and traffic rates that a plan reports for each fleet's real hosts. */
+import { isAboutCounting } from "../../domain/collector/counting.ts";
 import type { FleetForecast, LiveRate } from "../../domain/forecast/report.ts";
 import { plural } from "../../domain/plural.ts";
 import type { PlanPreview } from "../plan/plan-text.ts";
@@ -13,10 +14,12 @@ export const liveFleets = ({ fleets }: PlanPreview): Map<string, LiveFleet> =>
     fleets
       .filter(({ configs }) => configs > 0)
       .map(({ fleet, configs, effects = [], traffic = [] }) => {
-        const lines = effects.map(({ code, message, hosts }) => ({
-          code,
-          message: hosts > 0 && hosts < configs ? `${message} (on ${plural(hosts, "host")} of ${configs})` : message,
-        }));
+        const lines = effects
+          .filter((it) => !isAboutCounting(it))
+          .map(({ code, message, hosts }) => ({
+            code,
+            message: hosts > 0 && hosts < configs ? `${message} (on ${plural(hosts, "host")} of ${configs})` : message,
+          }));
         return [fleet, { effects: lines, rates: traffic }];
       }),
   );

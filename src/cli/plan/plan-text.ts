@@ -5,6 +5,7 @@ import { outcomeText, rolloutsText } from "../../client/outcome-text.ts";
 import { gatesTitle, hiddenTexts, moveText, unplannedText } from "../../client/risk-text.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
+import { isAboutCounting } from "../../domain/collector/counting.ts";
 import { plural } from "../../domain/plural.ts";
 import { ownerText } from "../../domain/teams/ownership.ts";
 import { forecastText } from "../forecast/forecast-text.ts";
@@ -146,7 +147,7 @@ export function fleetFields(it: Fleet): Field[] {
     ...(it.down > 0 ? [plural(it.down, "downgrade")] : []),
     ...(it.configs > 0 ? [plural(it.configs, "configuration change")] : []),
   ];
-  const uncounted = (it.effects ?? []).flatMap(({ code, message }) => (code === "services_not_counted" ? message : []));
+  const counting = (it.effects ?? []).filter(isAboutCounting).map(({ message }) => message);
   const hasTargets = it.targets > 0;
   const hasTimes = hasTargets && it.revoked === null && it.stoppedBy === undefined;
   const blocked =
@@ -167,8 +168,7 @@ export function fleetFields(it: Fleet): Field[] {
     ["Estimated end", hasTimes ? whenOf(it.endsAt, it) : null],
     ["Window", hasTimes ? windowLines(it) : null],
     ["Missing on hosts", unresolvedLines(it)],
-    // With a configuration change, these are listed under the effects on the data.
-    ["Services", it.configs === 0 && uncounted.length > 0 ? uncounted : null],
+    ["Services", counting.length > 0 ? counting : null],
     ["Data flow", flowWarnings(it)],
     ["At each restart", it.restartLoss ?? null],
     ["No signed rollback", withoutRollback(it)],

@@ -11,3 +11,8 @@ export const hasCountingName = (id: unknown): boolean => typeof id === "string" 
 
 /** Saves parsing the text of a configuration that cannot count. */
 export const mayCount = (text: string): boolean => text.includes(countingId("count", 0));
+
+/** The codes of a plan's effects that are about the counting, and not about the data. */
+export const COUNTING_EFFECTS = { added: "services_counted", missing: "services_not_counted" } as const;
+export const isAboutCounting = ({ code }: { code: string }): boolean =>
+  code === COUNTING_EFFECTS.added || code === COUNTING_EFFECTS.missing;

@@ -2,7 +2,7 @@
 import { hasCounting, definedComponents, pipelinesOf, respell } from "../collector/config.ts";
 import { COUNTING_NAME, hasCountingName } from "../collector/counting.ts";
 import type { Counting } from "../data-flow/services/render.ts";
-import { hostObstacle } from "../data-flow/services/support.ts";
+import { hostObstacle, type BeforeCounting, type CountingFacts } from "../data-flow/services/support.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 import { listeningPorts } from "../updater/listening-ports.ts";
 import type { FleetAgent } from "./agent.ts";
@@ -12,17 +12,56 @@ export const COUNTS_PORT_VARIABLE = "MYRIARCH_COUNTS_PORT";
 const COUNTS_PORT = 14_319;
 const ENDPOINT = `http://127.0.0.1:\${env:${COUNTS_PORT_VARIABLE}:-${COUNTS_PORT}}`;
 
+/** `isAsked`: the fleet sets `countServices`. Counting that nobody asked for gives way to whatever it would break. */
+export type FleetCounting = Counting & { isAsked: boolean };
+
+const isAsked = ({ spec }: Fleet): boolean => spec.countServices !== undefined && spec.countServices !== false;
+export const countsByDefault = (fleet: Fleet): boolean =>
+  fleet.spec.countServices === undefined && fleet.countsByDefault === true;
+export const countsServices = (fleet: Fleet): boolean => isAsked(fleet) || countsByDefault(fleet);
+
 /** A sample agent stands for a host with a current updater and the fleet's collector. */
-export function whyUncounted({ spec }: Fleet, agent: FleetAgent, version: string): string | undefined {
-  if (agent.counting !== undefined) return hostObstacle(agent.counting, agent.serviceName, agent.version, version);
-  const distribution = spec.version?.distribution ?? (agent.serviceName || "otelcol-contrib");
-  return hostObstacle({ hasListener: true, build: "unreported" }, distribution, version, version);
+export function whyUncounted(fleet: Fleet, agent: FleetAgent, version: string): string | undefined {
+  if (agent.counting !== undefined)
+    return hostObstacle(agent.counting, agent.serviceName, agent.version, version, isAsked(fleet));
+  const distribution = fleet.spec.version?.distribution ?? (agent.serviceName || "otelcol-contrib");
+  return hostObstacle(SAMPLE_FACTS, distribution, version, version);
+}
+const SAMPLE_FACTS: CountingFacts = { hasListener: true, build: "unreported" };
+
+/** The default depends on what a host reports, so it does not apply to a sample agent. */
+export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): FleetCounting | undefined {
+  const isWanted = agent.counting === undefined ? isAsked(fleet) : countsServices(fleet);
+  if (!isWanted || whyUncounted(fleet, agent, version) !== undefined) return undefined;
+  const setting = fleet.spec.countServices;
+  const attributes = typeof setting === "object" ? (setting.attributes ?? []) : [];
+  return { attributes, endpoint: ENDPOINT, isAsked: isAsked(fleet) };
 }
 
-export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): Counting | undefined {
-  const setting = fleet.spec.countServices;
-  if (setting === undefined || whyUncounted(fleet, agent, version) !== undefined) return undefined;
-  return { attributes: setting.attributes ?? [], endpoint: ENDPOINT };
+/**
+ * The configurations that the host gets exactly as it had them. The default thus restarts no collector by itself, and
+ * a return to one of them is exact. A new version restarts the collector anyway.
+ */
+export function keptConfigs(fleet: Fleet, { counting }: FleetAgent, version: string): readonly string[] {
+  const before = countsByDefault(fleet) ? counting?.before : undefined;
+  if (before === undefined) return [];
+  return fleet.spec.version === undefined || before.versions.includes(version) ? before.configs : [];
+}
+
+/**
+ * What a plan must store for a host, if anything. A new host has nothing to keep, so catch-up adds the counting as soon
+ * as the host can count.
+ */
+export function beforeCountingToStore(
+  fleet: Fleet,
+  { counting }: FleetAgent,
+  host: { isNew: boolean; counts: () => boolean },
+): BeforeCounting | undefined {
+  if (host.isNew) return fleet.countsByDefault === true ? { versions: [], configs: [] } : undefined;
+  const before = counting?.before;
+  return before?.isStored === false && host.counts()
+    ? { versions: before.versions, configs: before.configs }
+    : undefined;
 }
 
 /** For rendering a configuration that a rollback restores together with `version`. */
@@ -32,7 +71,7 @@ export const returningTo = <Agent extends FleetAgent>(agent: Agent, version: str
     : { ...agent, counting: { ...agent.counting, returnsTo: version } };
 
 /** For running a configuration away from its hosts. */
-export const uncounted = (fleet: Fleet): Fleet => ({ ...fleet, spec: { ...fleet.spec, countServices: undefined } });
+export const uncounted = (fleet: Fleet): Fleet => ({ ...fleet, spec: { ...fleet.spec, countServices: false } });
 
 /**
  * The names are reserved only on a host that counts. A copy of the added pipeline is refused everywhere, because it
@@ -46,8 +85,8 @@ export function countingConflicts(written: unknown, counts: boolean): ConfigProb
   return [
     ...paths.map((path) => ({
       path,
-      message: `names that start with ${COUNTING_NAME} are reserved for a fleet's countServices`,
-      hint: isCopy ? "remove the copied components, and set countServices" : "rename the component or pipeline",
+      message: `names that start with ${COUNTING_NAME} are reserved for counting by service`,
+      hint: isCopy ? "remove the copied components, because the server adds them" : "rename the component or pipeline",
     })),
     ...ports.map(({ what }) => ({
       path: [],

@@ -18,15 +18,15 @@ import { dataOf, parametersFor, readKey, scopeFor } from "./scope.ts";
 import { findMistyped } from "./template-types.ts";
 import { TemplateError } from "./template.ts";
 import type { RenderCode, RenderProblem, RenderWarning } from "./render-problem.ts";
-import { withCounting, type Counting } from "../data-flow/services/render.ts";
-import { countingConflicts, countingFor } from "./count-services.ts";
+import { withCounting } from "../data-flow/services/render.ts";
+import { countingConflicts, countingFor, keptConfigs, uncounted, type FleetCounting } from "./count-services.ts";
 
 export type Rendered =
   | { ok: true; bytes: Uint8Array; hash: Uint8Array }
   | { ok: false; code: RenderCode; message: string };
 
-/** Caches the last encoding and hash, because consecutive hosts of a fleet usually get the same bytes. */
-let last: { outcome: RenderedText; hash: unknown; rendered: Rendered } | undefined;
+/** Caches the last encodings and hashes, because consecutive hosts usually get the same bytes, with or without counting. */
+let recent: { outcome: RenderedText; hash: unknown; rendered: Rendered }[] = [];
 
 /**
  * Renders for `agent` at `version` (without `v`; empty when unknown). Never throws because of a repository's content,
@@ -41,15 +41,28 @@ export function renderConfig(
   hash: (bytes: Uint8Array) => Uint8Array,
   identity: Identity = identifier(snapshot, [agent])(agent),
 ): Rendered {
-  const outcome = renderText(snapshot, fleet, agent, version, identity);
+  const render = (it: Fleet): Rendered => encode(renderText(snapshot, it, agent, version, identity), fleet, hash);
+  const kept = keptConfigs(fleet, agent, version);
+  const isKept = (it: Rendered): boolean => it.ok && kept.includes(hexOf(it.hash));
+  const made = render(fleet);
+  if (kept.length === 0 || isKept(made)) return made;
+  const plain = render(uncounted(fleet));
+  return isKept(plain) ? plain : made;
+}
+
+const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (it) => it.toString(16).padStart(2, "0")).join("");
+
+function encode(outcome: RenderedText, fleet: Fleet, hash: (bytes: Uint8Array) => Uint8Array): Rendered {
   if ("text" in outcome) {
     // Checked for each host, because a template can choose a destination by a host's name or attributes.
     const refused = outcome.destinations?.find((it) => !isAllowed(it, fleet.destinations ?? []));
     if (refused !== undefined) return { ok: false, code: "destination_not_allowed", message: refusalText(refused) };
-    if (last?.outcome === outcome && last.hash === hash) return last.rendered;
+    const known = recent.find((it) => it.outcome === outcome && it.hash === hash);
+    if (known !== undefined) return known.rendered;
     const bytes = new TextEncoder().encode(outcome.text);
-    last = { outcome, hash, rendered: { ok: true, bytes, hash: hash(bytes) } };
-    return last.rendered;
+    const made: Rendered = { ok: true, bytes, hash: hash(bytes) };
+    recent = [{ outcome, hash, rendered: made }, ...recent.slice(0, 1)];
+    return made;
   }
   const [first] = outcome.problems;
   if (first === undefined) throw new TypeError("a refused configuration names no problem");
@@ -131,10 +144,10 @@ function renderOnce(
   scope: Record<string, unknown>,
   applies: readonly boolean[],
   isLimited: boolean,
-  counting: Counting | undefined,
+  counting: FleetCounting | undefined,
 ): RenderedText {
   const { tree, reads } = recipe.merged(applies);
-  const key = `${[isLimited, ...applies].map(Number).join("")}${JSON.stringify(counting?.attributes) ?? ""}\n${readKey(scope, reads)}`;
+  const key = `${[isLimited, counting?.isAsked === true, ...applies].map(Number).join("")}${JSON.stringify(counting?.attributes) ?? ""}\n${readKey(scope, reads)}`;
   const kept = rendered.get(recipe) ?? createRenderingCache<RenderedText>(CACHE_SIZE);
   rendered.set(recipe, kept);
   const known = kept.get(key);
@@ -194,12 +207,18 @@ function renderLeaf(leaf: Leaf, scope: object, problems: RenderProblem[]): Plain
   }
 }
 
-function finish(recipe: Recipe, config: Plain, warnings: readonly RenderWarning[], counting?: Counting): RenderedText {
+function finish(
+  recipe: Recipe,
+  config: Plain,
+  warnings: readonly RenderWarning[],
+  wanted?: FleetCounting,
+): RenderedText {
   const blueprint = recipe.blueprints.at(-1)?.name ?? "";
   const origin: Origin = { blueprint, path: ["spec", "config"] };
   const size = createMeasure();
   size.add(config);
   if (size.isSpent()) return { problems: [{ code: "invalid_config", message: TOO_LARGE, origin }] };
+  const counting = wanted?.isAsked === false && countingConflicts(config, true).length > 0 ? undefined : wanted;
   const found = [...validateCollectorConfig(config), ...countingConflicts(config, counting !== undefined)];
   const problems = found.map(({ path, message, hint }): RenderProblem => ({
     code: "invalid_config",

@@ -55,6 +55,8 @@ type Accepted<K extends Kind> = {
   bareKeys?: PlainMap[];
   /** Blueprints only: the lines that define each component, by `componentKey`. Absent before release 0.5.0. */
   componentLines?: Record<string, number[]>;
+  /** Fleets only. Absent before release 0.7.0, so that a stored snapshot still renders as it did. */
+  countsByDefault?: true;
   /**
    * The team of a fleet, or of an inventory that applies to only one team. The server sets this field and the following
    * ones if teams are configured.

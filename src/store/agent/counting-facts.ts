@@ -1,6 +1,7 @@
 /** Reads what decides whether collectors can count by service. */
 import { BRAND } from "../../domain/brand.ts";
-import { COUNTING_NEEDS, type CountingFacts } from "../../domain/data-flow/services/support.ts";
+import { countingId } from "../../domain/collector/counting.ts";
+import { COUNTING_NEEDS, type BeforeCounting, type CountingFacts } from "../../domain/data-flow/services/support.ts";
 import { readPredecessors } from "../auth/agent-tokens.ts";
 import { SAME_HOST_CREDENTIAL } from "../auth/host-credentials.ts";
 import type { Db } from "../database.ts";
@@ -24,6 +25,7 @@ export const LISTENER_CREDENTIAL = `coalesce(
 
 type BuildKey = { credential: string; componentsHash: string | null };
 export type CountingRow = BuildKey & {
+  uid: string;
   listener: string | null;
   previousVersion: string | null;
   previousHash: string | null;
@@ -54,13 +56,37 @@ export async function readCountingFacts(
   );
   const buildOf = (host: CountingRow, hash: string | null): CountingFacts["build"] =>
     hash === null ? "unreported" : (keysOf(host, hash).flatMap((it) => builds.get(keyOf(it)) ?? [])[0] ?? "pending");
+  const before = await readBeforeCounting(
+    db,
+    hosts.filter(hasListener).map(({ uid }) => uid),
+  );
   return (host) => ({
+    ...before.get(host.uid),
     hasListener: hasListener(host),
     build: buildOf(host, host.componentsHash),
     ...(host.previousVersion !== null && {
       previous: { version: host.previousVersion, build: buildOf(host, host.previousHash) },
     }),
   });
+}
+
+/** Until the states are stored, they are the desired and the running one, and those that recent changes return to. */
+async function readBeforeCounting(db: Db, hosts: string[]): Promise<Map<string, Pick<CountingFacts, "before">>> {
+  if (hosts.length === 0) return new Map();
+  const { rows } = await db.query<{ uid: string; isStored: boolean; states: BeforeCounting }>(
+    `select a.uid, w.before_counting is not null as "isStored", coalesce(w.before_counting, (
+         select jsonb_build_object(
+             'versions', coalesce(jsonb_agg(distinct s.version) filter (where s.version is not null), '[]'),
+             'configs', coalesce(jsonb_agg(distinct encode(s.config, 'hex')) filter (where s.config is not null), '[]'))
+           from (values (w.version, w.config_hash), (a.version, a.remote_config_hash),
+                   ((select baseline->>'renderVersion' from fleets where name = w.fleet), null)
+                 union all (select coalesce(t.back_version, t.from_version), coalesce(t.back_config_hash, t.from_config_hash)
+                   from attempts x join targets t using (fleet, n, host) where x.host = a.uid order by x.since desc limit 3)
+                ) s(version, config))) as states
+       from agents a left join wanted w on w.host = a.uid where a.uid = any($1::uuid[])`,
+    [hosts],
+  );
+  return new Map(rows.map(({ uid, isStored, states }) => [uid, { before: { ...states, isStored } }]));
 }
 
 async function readBuilds(db: Db, hosts: readonly BuildKey[]) {
@@ -77,4 +103,15 @@ async function readBuilds(db: Db, hosts: readonly BuildKey[]) {
     [hosts.map((it) => it.credential), hosts.map((it) => it.componentsHash), COUNTING_NEEDS],
   );
   return rows;
+}
+
+/** Those of these stored configurations that do not count. */
+export async function readUncounted(db: Db, configs: readonly string[]): Promise<Set<string>> {
+  if (configs.length === 0) return new Set();
+  const { rows } = await db.query<{ hash: string }>(
+    `select h.hash from unnest($1::text[]) as h(hash) join configs c on c.hash = decode(h.hash, 'hex')
+      where position(convert_to($2, 'UTF8') in c.body) = 0`,
+    [configs, countingId("count", 0)],
+  );
+  return new Set(rows.map(({ hash }) => hash));
 }

@@ -6,6 +6,7 @@ import {
   linePairSum,
   type ChangeOutcome,
 } from "../../domain/commit/change-outcome.ts";
+import { mayCount } from "../../domain/collector/counting.ts";
 import type { Choices } from "../../domain/version-choice/choice.ts";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
@@ -58,6 +59,16 @@ export const differenceKey = (before: HostState, after: HostState): string =>
 /** Determines how much of the change from `before` to `after` is present in `now`. */
 export type Compare = (before: HostState, after: HostState, now: HostState) => ChangeOutcome;
 
+const countingOf = ({ bytes }: HostState): string => String(mayCount(new TextDecoder().decode(bytes)));
+
+/** Counting by service is the change only if no setting changed. */
+const compareSettings: Compare = (before, after, now) => {
+  const changes = settingChanges(before, after);
+  return changes.length === 0
+    ? outcomeOfValue(countingOf(before), countingOf(after), countingOf(now))
+    : outcomeOfSettings(changes, readSettings(now.bytes));
+};
+
 export function createCompare(): Compare {
   // Parsing is slow, so hosts with the same differences share a result.
   const known = new Map<string, ChangeOutcome>();
@@ -66,15 +77,26 @@ export function createCompare(): Compare {
     if (byHash !== "replaced" || now.bytes === undefined || after.bytes === undefined) return byHash;
     const sum = linePairSum(after.bytes);
     const key = [after.fleet, now.fleet, sum - linePairSum(before.bytes), sum - linePairSum(now.bytes)].join();
-    const outcome = known.get(key) ?? outcomeOfSettings(settingChanges(before, after), readSettings(now.bytes));
+    const outcome = known.get(key) ?? compareSettings(before, after, now);
     known.set(key, outcome);
     return outcome;
   };
-  return (before, after, now) =>
-    combineOutcomes([
-      ...(changesVersion(before, after) ? [outcomeOfValue(before.version, after.version, now.version)] : []),
-      ...(before.config === after.config ? [] : [ofConfig(before, after, now)]),
+  const hasSettings = new Map<string, boolean>();
+  /** Counting by service that joined a new version is no part of the commit's change. */
+  const changesSettings = (before: HostState, after: HostState): boolean => {
+    const key = `${after.fleet} ${linePairSum(after.bytes) - linePairSum(before.bytes)}`;
+    const found = hasSettings.get(key) ?? settingChanges(before, after).length > 0;
+    hasSettings.set(key, found);
+    return found;
+  };
+  return (before, after, now) => {
+    const hasVersion = changesVersion(before, after);
+    const hasConfig = before.config !== after.config && (!hasVersion || changesSettings(before, after));
+    return combineOutcomes([
+      ...(hasVersion ? [outcomeOfValue(before.version, after.version, now.version)] : []),
+      ...(hasConfig ? [ofConfig(before, after, now)] : []),
     ]);
+  };
 }
 
 /** Rendering keeps the thread busy, so this lets the process serve requests in between. */

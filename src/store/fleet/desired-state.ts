@@ -6,6 +6,7 @@ import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
 import { needsOf } from "../../domain/agents/config-needs.ts";
 import { referencesOf } from "../../domain/diagnostics/references.ts";
 import { BRAND } from "../../domain/brand.ts";
+import type { BeforeCounting } from "../../domain/data-flow/services/support.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
@@ -153,6 +154,8 @@ export type DesiredState = {
   commit: string;
   /** Null keeps the stored one, which a running rollout may still need. */
   failureDomain?: string | null;
+  /** Set only to store it, which happens once. */
+  beforeCounting?: BeforeCounting | undefined;
   /** Why the planner skips this host. Null if the host can be updated. */
   left: { code: string; message: string } | null;
 };
@@ -168,6 +171,7 @@ export const isDesired = (row: DesiredState | null, it: DesiredState): boolean =
   row.renderError === it.renderError &&
   row.commit === it.commit &&
   (it.failureDomain ?? row.failureDomain) === row.failureDomain &&
+  it.beforeCounting === undefined &&
   row.left?.code === it.left?.code &&
   row.left?.message === it.left?.message;
 
@@ -182,6 +186,7 @@ export async function writeDesired(tx: Db, rows: readonly DesiredState[], now: D
   const { rowCount } = await tx.query(
     `update wanted o set (${DESIRED_COLUMNS}) = (${DESIRED_VALUES}),
        failure_domain = coalesce(w."failureDomain", o.failure_domain),
+       before_counting = coalesce(o.before_counting, w."beforeCounting"),
        has_moved = o.has_moved or o.fleet is distinct from w.fleet,
        since = case when (o.version, o.config_hash) is not distinct from (w.version, decode(w.config, 'hex')) then o.since else $2 end
        from ${DESIRED_ROWS} where o.host = w.host`,
@@ -189,8 +194,8 @@ export async function writeDesired(tx: Db, rows: readonly DesiredState[], now: D
   );
   if (rowCount === rows.length) return;
   await tx.query(
-    `insert into wanted (host, ${DESIRED_COLUMNS}, failure_domain, since)
-     select w.host, ${DESIRED_VALUES}, w."failureDomain", $2 from ${DESIRED_ROWS} join agents a on a.uid = w.host on conflict (host) do nothing`,
+    `insert into wanted (host, ${DESIRED_COLUMNS}, failure_domain, before_counting, since)
+     select w.host, ${DESIRED_VALUES}, w."failureDomain", w."beforeCounting", $2 from ${DESIRED_ROWS} join agents a on a.uid = w.host on conflict (host) do nothing`,
     [json, now],
   );
 }
@@ -200,7 +205,7 @@ const DESIRED_COLUMNS =
 const DESIRED_VALUES = `w.fleet, w.reason, w.distribution, w.version, decode(w.config, 'hex'), w."renderError", w.commit,
   w."left"->>'code', coalesce(w."left"->>'message', '')`;
 const DESIRED_ROWS = `jsonb_to_recordset($1) as w(host uuid, fleet text, reason text, distribution text, version text, config text,
-  "renderError" text, commit text, "left" jsonb, "failureDomain" text)`;
+  "renderError" text, commit text, "left" jsonb, "failureDomain" text, "beforeCounting" jsonb)`;
 
 /** Unassigned hosts keep version and configuration: only the fleet and its reason change. */
 export async function writeUnassigned(

@@ -1,5 +1,6 @@
 /** Renders a fleet's last known good state for its hosts. */
 import { hash } from "node:crypto";
+import { mayCount } from "../../domain/collector/counting.ts";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
 import { returningTo } from "../../domain/fleet/count-services.ts";
 import { renderConfig } from "../../domain/fleet/render.ts";
@@ -13,6 +14,9 @@ import { type Baseline, snapshotIdOf } from "../rollout/rollouts.ts";
 export const sha256 = (bytes: Uint8Array): Uint8Array => hash("sha256", bytes, "buffer");
 /** Rendered configurations, keyed by hexadecimal hash. */
 export type Configs = Map<string, Uint8Array>;
+
+export const isCounted = (configs: Configs, config: string | null): boolean =>
+  mayCount(new TextDecoder().decode(configs.get(config ?? "")));
 
 /**
  * Renders one agent's configuration and adds it to `configs`. `version` is the fleet's version; if null, the agent's

@@ -86,10 +86,14 @@ const digest = (text: string): string => hash("sha256", text, "hex").slice(0, 16
 export const readSettings = (bytes: Uint8Array | null | undefined): Settings =>
   settingsOf(bytes == null ? {} : asInGit(parseRendered(Buffer.from(bytes).toString("utf8"))), digest);
 
-/** The counting's components follow the pipelines, and would look like parts of a stopped change that a fix has kept. */
+/**
+ * The counting joins other changes by default, and would look like a part of a stopped change that a fix has kept.
+ * Only its attributes are a setting.
+ */
 function asInGit(config: unknown): unknown {
   const countServices = countingIn(config)?.attributes.join();
-  return countServices === undefined ? config : { ...(withoutCounting(config) as object), countServices };
+  const own = withoutCounting(config);
+  return countServices === undefined || countServices === "" ? own : { ...(own as object), countServices };
 }
 
 /** Parses each configuration once, when it is asked for. `stored`: hashes to read from the database. */

@@ -13,7 +13,11 @@ export type CountingFacts = {
   previous?: { version: string; build: Build };
   /** The version that a rollback restores with this configuration, if that is not the fleet's. */
   returnsTo?: string;
+  /** Set for a host with a listener. `isStored` is false while the states still follow what the host has. */
+  before?: BeforeCounting & { isStored: boolean };
 };
+/** The versions and configuration hashes that a host had, or could return to, before its fleet counted by default. */
+export type BeforeCounting = { versions: readonly string[]; configs: readonly string[] };
 
 export const COUNTING_NEEDS = [
   "connectors/count",
@@ -28,12 +32,16 @@ const FIRST_VERSION = "0.146.0";
 const OWN_NUMBERING_BELOW = "0.100.0";
 const COMPLETE_DISTRIBUTIONS = new Set(["otelcol-contrib", "otelcol-k8s"]);
 
-/** Both versions must be able to count, because the configuration can reach a host before or after its package. */
+/**
+ * Both versions must be able to count, because the configuration can reach a host before or after its package.
+ * `isAsked`: the fleet sets `countServices`, and so vouches for the components of its next build.
+ */
 export function hostObstacle(
   { hasListener, build, previous, returnsTo }: CountingFacts,
   distribution: string,
   running: string,
   desired: string,
+  isAsked = true,
 ): string | undefined {
   if (!hasListener) return "the host has no updater of 0.6.0 or later";
   const isComplete = COMPLETE_DISTRIBUTIONS.has(distribution);
@@ -45,7 +53,8 @@ export function hostObstacle(
     if (version === running) return build;
     if (version === previous?.version) return previous.build;
     // A newer build is expected to keep its components, but an older one may never have had them.
-    return isSemver(version) && isSemver(running) && compareVersions(version, running) < 0 ? "unreported" : build;
+    if (isSemver(version) && isSemver(running) && compareVersions(version, running) < 0) return "unreported";
+    return isAsked || isComplete ? build : "unreported";
   };
   return versions.map((it) => buildObstacle(buildOf(it), isComplete)).find((it) => it !== undefined);
 }

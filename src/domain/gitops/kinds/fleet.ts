@@ -132,25 +132,21 @@ const hosts = z
   })
   .meta({ description: "How long the fleet's hosts live. By default, an offline host is expected to return." });
 
-const countServices = z
-  .strictObject({
-    attributes: z
-      .array(
-        z.string().regex(/^[\w./-]{1,64}$/, "must be the name of a resource attribute, such as k8s.namespace.name"),
-      )
-      .max(SERVICE_LIMITS.attributes)
-      .optional()
-      .meta({
-        description:
-          "Resource attributes that identify data without a `service.name`. The first one that is set counts.",
-        examples: [["k8s.namespace.name"]],
-      }),
-  })
-  .meta({
-    description:
-      "Makes the collectors count what they export by service, so that the data flow gate notices a lost service. " +
-      "`{}` turns it on.",
-  });
+const countedAttributes = z.strictObject({
+  attributes: z
+    .array(z.string().regex(/^[\w./-]{1,64}$/, "must be the name of a resource attribute, such as k8s.namespace.name"))
+    .max(SERVICE_LIMITS.attributes)
+    .optional()
+    .meta({
+      description: "Resource attributes that identify data without a `service.name`. The first one that is set counts.",
+      examples: [["k8s.namespace.name"]],
+    }),
+});
+const countServices = z.union([z.boolean(), countedAttributes]).meta({
+  description:
+    "By default, collectors that can do so count what they export by service, so that the data flow gate notices a " +
+    "lost service. `false` turns that off. `true` or a map adds it at once, not only with the next rollout.",
+});
 const ADDRESS = /^(?:(?:[\w*.-]|\$\{env:\w+\})+|\[[\da-f:]+\])(?::\d{1,5})?$/;
 
 export const fleetSpec = z

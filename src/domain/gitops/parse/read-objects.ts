@@ -45,6 +45,7 @@ export function readObject(file: string, document: SourceDocument): ReadObject {
         metadata: meta.value,
         spec,
         ...(kind === "Blueprint" ? { bareKeys: bareKeysOf(document), componentLines: componentLinesOf(document) } : {}),
+        ...(kind === "Fleet" ? { countsByDefault: true } : {}),
         source: { file, line: document.line },
       } as GitObject)
     : undefined;
