@@ -45,7 +45,6 @@ async function main(): Promise<number> {
       log: console.log,
       step: console.log,
       postgresMajor: "any",
-      countsServices: true,
       hosts: { simArgs: EXAMPLE_TRAFFIC },
       signal: interrupt.signal,
     });

@@ -110,7 +110,6 @@ async function onStage(
       log: say,
       simulated,
       postgresMajor: "any",
-      countsServices: true,
       // The tour always has a new data folder, so it can use lean Temporal settings. It triggers each sync itself.
       ...(values.once && { temporalSettings: LEAN_TEMPORAL, pollInterval: "30s" }),
       // A short apply timeout, because the first rollout waits for it twice while the demo hosts get their first

@@ -13,8 +13,6 @@ spec:
   blueprint: base
   parameters:
     interval: 30s
-  # Counts the exported data by service, so that a change that silences one service stops at the canary.
-  countServices: {}
   version:
     distribution: otelcol-contrib
     # A release that your server can offer. Changing it starts a rollout under the policy below.

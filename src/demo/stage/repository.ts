@@ -1,5 +1,5 @@
 /** The quickstart's Git remote: a local bare repository filled from `examples/quickstart`, and a clone to commit from. */
-import { appendFile, cp, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { cp, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { simpleGit, type SimpleGit } from "simple-git";
@@ -21,7 +21,7 @@ export type DemoRepository = {
 };
 
 /** Opens the repository in `folder`. The first call creates it from the example, and later calls leave it unchanged. */
-export async function openDemoRepository(folder: string, countsServices = false): Promise<DemoRepository> {
+export async function openDemoRepository(folder: string): Promise<DemoRepository> {
   const bare = join(folder, "origin.git");
   const work = join(folder, "work");
   const git = async (...args: string[]): Promise<string> => await openGit(work).raw(args);
@@ -30,7 +30,6 @@ export async function openDemoRepository(folder: string, countsServices = false)
     await mkdir(folder, { recursive: true });
     await openGit(folder).init(true, ["-b", "main", bare]);
     await cp(EXAMPLE, work, { recursive: true });
-    if (countsServices) await appendFile(join(work, "fleets/demo.yaml"), "  countServices: {}\n");
     await openGit(work).init(["-b", "main"]);
     await git("remote", "add", "origin", bare);
     // The first revision has no fleet: hosts connect and are left unchanged. Then the fleet is committed.

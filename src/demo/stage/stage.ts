@@ -40,8 +40,6 @@ export type StageOptions = {
   postgresSettings?: ServicesOptions["postgresSettings"];
   temporalSettings?: readonly string[];
   pollInterval?: ServerOptions["pollInterval"];
-  /** Whether the demo fleet of a new repository counts by service. */
-  countsServices?: boolean;
   /** Starts these hosts too, while the server's worker is still starting. */
   hosts?: HostOptions;
   /** Runs while PostgreSQL and Temporal start. The server starts only after it has finished. */
@@ -131,14 +129,14 @@ async function checkOwnTemporal({ temporalAddress, temporalUiUrl }: Services): P
 /** Creates the files and database rows that the programs need. */
 async function prepare(
   services: Services,
-  { pollInterval, countsServices }: StageOptions,
+  { pollInterval }: StageOptions,
 ): Promise<Pick<Stage, "credentials" | "repository" | "depots" | "server">> {
   const { path, ports } = services.folder;
   const credentials = await firstCredentials(services, path);
   const authority = await openSigningAuthority(join(path, "authority"));
   const mirror = join(path, "mirror");
   await buildDemoMirror({ folder: mirror, authority });
-  const repository = await openDemoRepository(join(path, "git"), countsServices);
+  const repository = await openDemoRepository(join(path, "git"));
   const depots = await prepareDepots(path, ports);
   await registerDepots(services, depots);
   const server = await prepareServer({

@@ -158,7 +158,7 @@ const compareFleets = ({ spec: was }: Fleet, { spec: is }: Fleet): GateChange[] 
   ]),
   // An ephemeral host that goes offline after an update does not count as failed.
   ...ifLaxer("hosts.ephemeral", was.hosts?.ephemeral === true, is.hosts?.ephemeral === true, [true, false]),
-  ...(was.countServices !== undefined && is.countServices === undefined ? removed("countServices") : []),
+  ...(was.countServices !== false && is.countServices === false ? removed("countServices") : []),
 ];
 
 /** Fleets can share a policy, and a declaration can be for one of them. */

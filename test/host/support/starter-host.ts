@@ -44,7 +44,7 @@ export async function starterHost(owner: HostOwner, name: string, options?: Enro
   let seconds = 30;
   const nextConfig = (): Desired => ({
     version: WITH_FILES,
-    fleet: { countServices: {}, parameters: { logFiles: [NUMBERED_LOG], interval: `${seconds++}s` } },
+    fleet: { parameters: { logFiles: [NUMBERED_LOG], interval: `${seconds++}s` } },
   });
   const { host, fleet } = await enrolledHost(owner, name, {
     // As enrolled. The time includes the old collector's stop, which a silent backend extends to about 3 s.
