@@ -332,7 +332,7 @@ describe("a fleet that sends to another", () => {
     let accepted = 3_000;
     await link(WRITES, READS, () => ({ complains: changed() > 0 && accepted > 0 }));
     for (const host of world.hostsOf("edge")) host.reports = () => flow(OTLP, WRITES, { accepted });
-    await change({ policy: { ...POLICY, dataFlow: { maxRateDrop: "100%" } } });
+    await change({ policy: { ...POLICY, dataFlow: { ...POLICY.dataFlow, maxRateDrop: "100%" } } });
     await pass(3);
     accepted = 0;
     await pass(12);
