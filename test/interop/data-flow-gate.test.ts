@@ -125,17 +125,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
         return it.state === state && it.delivery?.verdict === "losing" && it.delivery.hosts.failing === count;
       };
       await pollApi("the approver sees the loss", failing(1, "waiting_approval"), WAIT_MS, { explain });
-      const isRollbackAdvised = async () => {
-        const { primary } = (await api.rollout("demo", n)).advice;
-        expect(primary).not.toBe("approve");
-        const told = await pool.query(
-          "select from notifications where kind = 'approval_needed' and data->'n' = $1 and data ? 'problem'",
-          [n],
-        );
-        return primary === "rollback" && told.rowCount === 1;
-      };
-      await pollApi("a rollback is advised", isRollbackAdvised, 2 * WAIT_MS, { explain });
-      expect((await api.rollout("demo", n)).problems).toMatchObject([{ headline: expect.stringContaining("401") }]);
+      expect((await api.rollout("demo", n)).advice.primary).not.toBe("approve");
       await api.control("demo", n, "approve", {});
       await pollApi("every host fails, and none is reverted", failing(HOSTS.length, "succeeded"), WAIT_MS, {
         explain,

@@ -350,82 +350,12 @@ test("the advised abort leaves one entry", async () => {
   expect(await problems()).toMatchObject([{ kind: "held" }]);
 });
 
-const counting = (...names: string[]): Partial<FlowSummary> => ({
-  ...WELL,
-  services: {
-    attributes: [],
-    groups: [
-      {
-        signal,
-        exporters: ["debug"],
-        rest: 0,
-        unnamed: 0,
-        counts: names.map((name) => ({ name, count: name === "audit" ? 30 : 2_970, pauseMs: 2_000 })),
-      },
-    ],
-  },
-});
 const LIMITED: Partial<FlowSummary> = {
   receivers: [{ id: "otlp", signal, accepted: 1_000, refused: 2_000 }],
   processors: [{ id: "memory_limiter", signal, incoming: 3_000, outgoing: 1_000 }],
   exporters: [{ id: "debug", signal, sent: 1_000, failed: 0, queueSize: 0, queueCapacity: 0 }],
 };
 const shown = async () => (await readViews(database.pool, must(world.newest), now())).api;
-
-test.each([
-  ["401", WELL, REJECTED],
-  ["4317", busy, { ...WELL, offered: { ports: [] } }],
-  ["audit", counting("shop", "audit"), counting("shop")],
-  ["memory_limiter", WELL, LIMITED],
-])(
-  "without a gate, a canary's loss (%s) names its rollout and advises a rollback, and holds nothing",
-  async (cause, before, after) => {
-    const reportOf = (host: Host) => (isChanged(host) ? after : before);
-    const service = { pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } };
-    world = await World.create(database, { hosts: 3, hasFlow: true });
-    await world.commit({ sections: { ...listening(4317), service } });
-    await run(reportOf, 6);
-    await world.commit({ batch: CHANGED, sections: { ...listening(4319), service }, policy: APPROVED });
-    expect((await shown()).advice.primary).not.toBe("approve");
-    await run(reportOf, cause === "audit" ? 4 : 2);
-    const [all, api] = [await problems(), await shown()];
-    const entry = {
-      severity: "critical",
-      headline: mentioning(cause),
-      rollout: { n: api.n },
-      action: { control: "rollback" },
-    };
-    expect(all).toMatchObject([entry]);
-    await expectInHistory();
-    expect(api).toMatchObject({
-      state: "waiting_approval",
-      problems: all,
-      delivery: { verdict: "losing" },
-      advice: { controls: ["rollback", "abort"], primary: "rollback" },
-    });
-    expect([
-      ...badAdvice(
-        { ...api, problems: [], waitsFor: "server", advice: { controls: [], primary: "approve" } },
-        false,
-        true,
-      ),
-    ]).toHaveLength(1);
-    const { rows } = await database.pool.query(
-      "select data from notifications where kind = 'approval_needed' order by id",
-    );
-    expect(describeNotification("approval_needed", rows.at(-1).data)).toMatchObject({
-      title: mentioning(cause),
-      todo: mentioning(must(all[0]).action.text),
-    });
-    expect(JSON.stringify(rows)).not.toContain("tenant-7");
-    await world.control("approve");
-    await run(reportOf);
-    expect([world.newest?.state, await problems()]).toMatchObject(["succeeded", [{ ...entry, hosts: { length: 3 } }]]);
-    await world.control("rollback");
-    await run(reportOf, 2);
-    expect((await status()).severity).toBe("waiting");
-  },
-);
 
 test("without a gate, an approval is advised only while the canary delivers, and an outage is not blamed on it", async () => {
   await start();
@@ -443,17 +373,7 @@ test("without a gate, an approval is advised only while the canary delivers, and
     ],
     [["approval", "approve"]],
   ]);
-});
-
-test("without a gate, a second commit does not make a loss the norm, and a fix ends its entry", async () => {
-  await start();
-  const advised = [];
-  for (const batch of [102, 103, 104]) {
-    await world.commit({ batch, policy: APPROVED });
-    await run(({ config }) => ([102, 103].includes(config?.batch ?? 0) ? REJECTED : WELL));
-    advised.push((await problems()).map(({ action }) => action.control));
-  }
-  expect(advised).toEqual([["rollback"], ["rollback"], ["approve"]]);
+  expect([...badAdvice(await shown(), false, true)]).toEqual(["approve would spread a loss"]);
 });
 
 test("a wave that will not skip an offline host is an error", async () => {

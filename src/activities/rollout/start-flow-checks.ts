@@ -8,7 +8,7 @@ import {
   wasFailing,
   HISTORY_MS,
 } from "../../domain/data-flow/gate/baseline.ts";
-import { chooseBaseline, type EarlierCheck } from "../../domain/data-flow/gate/choose-baseline.ts";
+import { chooseBaseline } from "../../domain/data-flow/gate/choose-baseline.ts";
 import { MAX_COMPARISON_HOSTS } from "../../domain/data-flow/gate/timing.ts";
 import { startCheck } from "../../domain/data-flow/gate/flow-check.ts";
 import { reportEveryMs } from "../../domain/data-flow/gate/flow-policy.ts";
@@ -26,8 +26,6 @@ import { readFlowSamples, readLatestFlow } from "../../store/data-flow/flow-repo
 import { watchFlow } from "../../store/data-flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 import { forgetServicePasts } from "../../store/data-flow/flow-services.ts";
-import { OBSERVATION } from "../../domain/data-flow/delivery/observation.ts";
-import { chooseObserved, insertObservations } from "../../store/delivery/observations.ts";
 
 export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>
   watchFlow(db, hosts, { forMs: 60_000, everyMs });
@@ -35,14 +33,7 @@ export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): P
 /** A long history costs four times as much to read, so only the first wave gets one. */
 const pastMs = (wave: number | null): number => (wave === 0 ? HISTORY_MS : BASELINE_MS);
 
-/** `observed`: earlier checks that the gate does not know. */
-async function newChecks(
-  tx: Db,
-  row: RolloutRow,
-  hosts: readonly string[],
-  now: Date,
-  observed?: ReadonlyMap<string, EarlierCheck | null>,
-): Promise<NewCheck[]> {
+async function newChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<NewCheck[]> {
   const nowMs = now.getTime();
   const history = await readFlowSamples(tx, hosts, nowMs - pastMs(row.wave));
   const latest = await readLatestFlow(tx, hosts);
@@ -53,7 +44,7 @@ async function newChecks(
     const measured = baselineOf(history.get(host) ?? [], nowMs, past?.unchangedFromMs ?? -Infinity);
     // The change may bring the metrics back, and a total loss needs no baseline.
     const fresh = measured ?? (latest.has(host) ? NO_BASELINE : undefined);
-    const baseline = past && chooseBaseline(fresh, { ...past, earlier: observed?.get(host) ?? past.earlier }, nowMs);
+    const baseline = past && chooseBaseline(fresh, past, nowMs);
     return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host), accepted?.get(host)) };
   });
   await forgetServicePasts(
@@ -64,27 +55,10 @@ async function newChecks(
   return checks;
 }
 
-async function startObservations(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
-  if (row.kind !== "change" || row.isRevert || row.wave === null) return;
-  const wave = { fleet: row.fleet, n: row.n, k: row.wave };
-  const observed = await chooseObserved(tx, wave, hosts);
-  if (observed.size === 0) return;
-  const checks = await newChecks(tx, row, [...observed.keys()], now, observed);
-  const like = checks.flatMap(({ baseline }) => baseline ?? []);
-  await insertObservations(
-    tx,
-    wave,
-    checks,
-    await chooseComparisonHosts(tx, wave, OBSERVATION.comparisonHosts, like, now),
-    now,
-  );
-}
-
 /** Call it in the transaction that began these forward attempts. */
 export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
   const policy = row.policy.dataFlow;
-  if (hosts.length === 0) return;
-  if (policy === undefined) return startObservations(tx, row, hosts, now);
+  if (hosts.length === 0 || policy === undefined) return;
   const checks = await newChecks(tx, row, hosts, now);
   await insertChecks(tx, row, checks, now);
   if (row.wave === null) return;
@@ -117,7 +91,7 @@ async function chooseComparisonHosts(
   const candidates = await findComparisonHosts(tx, wave, {
     like,
     now,
-    limit: 5 * (count > OBSERVATION.comparisonHosts ? MAX_COMPARISON_HOSTS : count),
+    limit: 5 * MAX_COMPARISON_HOSTS,
   });
   const history = await readFlowSamples(
     tx,

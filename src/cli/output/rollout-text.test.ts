@@ -305,7 +305,7 @@ test("rollouts show and watch print a wave's data flow for updated hosts and com
   const blocks = rolloutText(shown, undefined).split("\n\n");
   expect(blocks.find((block) => block.startsWith("Data flow"))).toMatchInlineSnapshot(`
     "Data flow (up to 5 minutes before the offer → the gate's last window):
-      1 canary:  2 without evidence, 1 regressed
+      1 canary:  2 unchecked, 1 regressed
                  1 updated host: logs accepted 80/s → 80/s, sent 80/s → 0/s
                  1 updated host: queue 0% → 64%; memory 64 MiB → 64 MiB
                  9 other hosts: logs accepted 72k/s → 71k/s, sent 72k/s → 71k/s

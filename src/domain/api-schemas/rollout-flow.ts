@@ -50,7 +50,7 @@ export const waveFlow = z
         "The touched traffic with which no changed host has passed its check, by signal. Only in the latest wave.",
       ),
   })
-  .describe("Data flow before and after the change. Absent if the policy has no `dataFlow` or no host has started.");
+  .describe("Data flow before and after the change. Absent if the gate is off or no host has started.");
 
 const finding = z.object({
   site: z.object({

@@ -2,7 +2,6 @@
  * The single source of the controls that are recommended to an operator. Only controls that `checkControl` accepts are
  * recommended.
  */
-import type { Verdict } from "../data-flow/delivery/observation.ts";
 import { checkControl, type ControlName, type ControlView, retriesRollback } from "../rollout/check-control.ts";
 import { heldBy, isForLoss, isHeld, type Holds } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
@@ -62,7 +61,7 @@ export type Signs = {
   /** A rollback would abandon this exporter's queue on disk. */
   strands?: string | undefined;
   /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are offline or hang. `vanished`: one may be dropping a service. */
-  flow?: Verdict | "failing" | "offline" | "vanished" | undefined;
+  flow?: "open" | "harmful" | "tolerated" | "failing" | "offline" | "vanished" | undefined;
 };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
 export type Advice = { controls: ControlName[]; primary: ControlName | null };
@@ -75,12 +74,8 @@ export function advise(view: ControlView, signs: Signs): Advice {
 }
 
 function adviseByFlow(view: ControlView, signs: Signs): Advice {
-  if (signs.flow === "harmful") {
-    const controls = (["rollback", "abort"] as const).filter(mayOf(view));
-    return { controls, primary: controls[0] ?? null };
-  }
   const { controls, primary } = adviseByState(view, signs);
-  const mustWait = signs.flow !== undefined && signs.flow !== "tolerated" && SPREADING.some((it) => it === primary);
+  const mustWait = signs.flow !== undefined && SPREADING.some((it) => it === primary);
   return { controls, primary: mustWait ? null : primary };
 }
 

@@ -10,7 +10,7 @@ import { withSenders } from "./join-senders.ts";
 import { entryOf, type Entry, type Sizes } from "./of-hosts.ts";
 import { problemOfRollout } from "./of-rollout.ts";
 import { advice, BARE, control, worstFirst, type Problem, type SymptomKind } from "./problem.ts";
-import { awaitsOutage, isObservedHarm, isOfProcessor, type StoppedRollout } from "./stopped-rollout.ts";
+import { awaitsOutage, isOfProcessor, type StoppedRollout } from "./stopped-rollout.ts";
 import { groupSymptoms, type Symptom } from "./symptoms.ts";
 
 /** `rollout`: the one with which the loss began, if it can be rolled back. */
@@ -100,7 +100,6 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
   const next = new Set(checks.flatMap((it) => it.next));
   const troubled = new Set(rollout.hosts.map(({ uid }) => uid));
   const reverted = new Set(rollout.hosts.flatMap((it) => (it.isReverted ? it.uid : [])));
-  const hasUnobserved = isObservedHarm(rollout) && rollout.control.updated > hosts.size;
   const isOwn = (it: Symptom): boolean => {
     if (
       it.kind === "update_skipped" &&
@@ -109,7 +108,6 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
     )
       return rollout.control.state === "failed" || rollout.control.holds.no_evidence?.lacks === "update";
     if (it.kind.startsWith("update_") && problem.kind === "held" && troubled.has(it.host.uid)) return true;
-    if (hasUnobserved && it.host.fleet === rollout.fleet && isAtSite(it)) return true;
     if (!hosts.has(it.host.uid)) return next.has(it.host.uid) && findings.some((one) => isDownstreamOf(one, it));
     // Trouble that outlasts a revert has another cause.
     if (reverted.has(it.host.uid))
@@ -128,10 +126,6 @@ function withRollout(entries: readonly Entry[], rollout: StoppedRollout, sizes: 
       sizes,
     );
   });
-  if (isObservedHarm(rollout))
-    problem.hosts.push(
-      ...new Set(symptoms.flatMap(({ host }) => (hosts.has(host.uid) || host.fleet !== rollout.fleet ? [] : host))),
-    );
   return [...others, { problem: sparingQueues(problem, others), symptoms }];
 }
 

@@ -10,10 +10,10 @@ import { instantText } from "../explain/explain-time.ts";
 import { plural } from "../plural.ts";
 import { describeHolds } from "../rollout/blockers.ts";
 import { asksToConfirm, heldBy, pauseOf, withoutHold, type Holds } from "../rollout/holds.ts";
-import { HELD_STATES, isFinalState } from "../rollout/phases.ts";
+import { isFinalState } from "../rollout/phases.ts";
 import { extentText } from "./of-hosts.ts";
 import { BARE, splitReason, type Problem } from "./problem.ts";
-import { isObservedHarm, isOfProcessor, signsOf, type StoppedRollout, type TroubledHost } from "./stopped-rollout.ts";
+import { isOfProcessor, signsOf, type StoppedRollout, type TroubledHost } from "./stopped-rollout.ts";
 import { isFailureClass, type FailureClass } from "../brand.ts";
 import type { CauseGroup } from "../explain/explain-groups.ts";
 import { actionOf } from "./rollout-action.ts";
@@ -44,23 +44,7 @@ export function problemOfRollout(it: StoppedRollout): Problem {
     sinceMs,
     action: actionOf(it, signs),
     page: `/rollouts/${fleet}/${n}`,
-    ...(ofObserved(it) ?? causeOf(it, signs)),
-  };
-}
-
-/** Only some hosts of each wave are observed. */
-function ofObserved(it: StoppedRollout): Cause | undefined {
-  const [{ hosts, total, control: view }, [first]] = [it, it.hosts];
-  if (!isObservedHarm(it) || !first?.check) return undefined;
-  const cause = ofCheck(first.check, first, it);
-  const origin = `it was first reported after rollout ${it.fleet}/${it.n}, whose policy has no data flow gate to stop it`;
-  return {
-    ...cause,
-    ...(!["paused", ...HELD_STATES].includes(view.state) && { kind: "delivery_stopped" }),
-    severity: it.flow === "tolerated" ? "warning" : (cause.severity ?? "error"),
-    hosts: [...hosts],
-    extent: `${view.updated > hosts.length ? "at least " : ""}${extentText(hosts.length, total)}`,
-    evidence: [...cause.evidence, origin, describeHolds(view.holds)].filter(Boolean),
+    ...causeOf(it, signs),
   };
 }
 
@@ -182,7 +166,7 @@ function returnText({ noReturn, returnsMs }: NonNullable<TroubledHost["check"]>)
 function ofCheck(
   check: NonNullable<TroubledHost["check"]>,
   host: TroubledHost,
-  { hosts, flow, control: view }: StoppedRollout,
+  { hosts, control: view }: StoppedRollout,
 ): Cause {
   const stops = check.findings?.filter(isStop) ?? [];
   const losses = stops.filter(
@@ -193,7 +177,7 @@ function ofCheck(
   );
   const keeps = hosts.some((it) => it.state !== null && !it.isReverted);
   // The gate's check of an ended rollout is no longer updated.
-  const isLive = keeps && (flow === "harmful" || !isFinalState(view.state));
+  const isLive = keeps && !isFinalState(view.state);
   const error = isOfProcessor(check)
     ? stops.find(({ site }) => site.kind === "processor")?.details?.error
     : (check.error ??

@@ -42,9 +42,6 @@ export type StoppedRollout = RolloutRef &
     hosts: readonly TroubledHost[];
   };
 
-/** Its `hosts` show harm that no gate has stopped. */
-export const isObservedHarm = ({ flow }: Pick<Signs, "flow">): boolean => flow === "harmful" || flow === "tolerated";
-
 export const awaitsOutage = ({ control, failedBefore = [] }: StoppedRollout): boolean =>
   control.holds.data_flow?.flow === "outage" || failedBefore.length > 0;
 

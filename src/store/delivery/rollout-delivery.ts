@@ -25,12 +25,10 @@ export async function readRolloutDelivery(
            (h.stalled_at > h.stalled_since) is true as "isStalledAgain", ${mayBeInFlight("h", FLUSH_MS)} is true as "isUnderway",
            (h.received_at > a.offered_at - interval '${FLOW_TIMING.staleAfterMs} ms'
              and h.quiet_ms > greatest(h.pause_ms, ${FLOW_TIMING.restEveryMs})) is true as "hadTrafficBefore",
-           case when a.host in (select host from flow_observations where fleet = $1 and n = $2 and verdict = 'harmful'
-             and status @? '$.findings[*] ? (@.result == "lost")') then 'lost' else
            (select case when c.status->>'cause' = 'lost' or c.status->'isLosing' = 'true'
                  and (select finished_at is null from rollouts where fleet = $1 and n = $2) then 'lost' else 'other' end
               from flow_checks c where (c.fleet, c.n, c.host) = ($1, $2, a.host)
-               and (c.state = 'unconfirmed' or c.state = 'no_evidence' and c.status->'isLosing' = 'true')) end as doubt
+               and (c.state = 'unconfirmed' or c.state = 'no_evidence' and c.status->'isLosing' = 'true')) as doubt
          from (select host, offered_at, coalesce(health_from, finished_at) as at from attempts
              where fleet = $1 and n = $2 and direction = 'forward' and phase = 'succeeded' and not is_replaced) a
            left join flow_hosts h on h.host = a.host

@@ -30,7 +30,7 @@ async function readAdvice(tx: Db, fleet: string, n: number | null, at: Date): Pr
   return { advice: adviseControls(await readControlView(tx, row)), ...(problem && { problem }) };
 }
 
-/** Notifies that a wave needs approval, once per approval request, and once more if the change then turns out to do harm. */
+/** Notifies that a wave needs approval, once per approval request. */
 export async function noteApprovalNeeded(
   tx: Db,
   row: Name & { policy: Pick<RolloutRow["policy"], "approvalTimeoutMs" | "dataFlow"> },
@@ -45,7 +45,7 @@ export async function noteApprovalNeeded(
   const problem = await readProblem(tx, row, at);
   const isHarmful = problem?.action.control === "rollback";
   await noteNotification(tx, {
-    key: `approval_needed:${nameOf(row)}/${wave.k}:${askedAt.toISOString()}${isHarmful ? ":harmful" : ""}`,
+    key: `approval_needed:${nameOf(row)}/${wave.k}:${askedAt.toISOString()}`,
     kind: "approval_needed",
     at,
     data: {

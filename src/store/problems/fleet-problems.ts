@@ -33,12 +33,8 @@ async function readStoppedRollouts(pool: Pool, visible: FleetLimit): Promise<Sto
   const blocking = (await readFleets(pool)).flatMap(({ name: fleet, held }) =>
     held?.n == null || !isWithin(visible, fleet) ? [] : { fleet, n: held.n },
   );
-  const { rows } = await pool.query<RolloutName>(
-    "select distinct fleet, n from flow_observations where verdict <> 'open'",
-  );
-  const harmful = rows.filter(({ fleet }) => isWithin(visible, fleet));
   const names = new Map(
-    [...(await waitingRollouts(pool, visible)), ...blocking, ...harmful].map((it) => [`${it.fleet}/${it.n}`, it]),
+    [...(await waitingRollouts(pool, visible)), ...blocking].map((it) => [`${it.fleet}/${it.n}`, it]),
   );
   const [all, half] = [[...names.values()], Math.ceil(names.size / 2)];
   return (await Promise.all([readInTurn(pool, all.slice(0, half)), readInTurn(pool, all.slice(half))])).flat();

@@ -2,7 +2,7 @@
 import { mayForHosts } from "../../domain/explain/advise-controls.ts";
 import { groupCauses, type CauseGroup } from "../../domain/explain/explain-groups.ts";
 import { countHosts } from "../../domain/explain/rollout-status.ts";
-import { isObservedHarm, type StoppedRollout, type TroubledHost } from "../../domain/problems/stopped-rollout.ts";
+import type { StoppedRollout, TroubledHost } from "../../domain/problems/stopped-rollout.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { isPresent } from "../agent/departures.ts";
 import { isUnresponsive } from "../agent/is-healthy.ts";
@@ -12,9 +12,7 @@ import { ITS_ATTEMPT, NOTABLE_ATTEMPT } from "../rollout/counts.ts";
 import type { RolloutDetail } from "../rollout/rollouts.ts";
 import { readEnds } from "../views/rollout-groups.ts";
 import { promotionWait } from "../../domain/promotion/promotion.ts";
-import type { Verdict } from "../../domain/data-flow/delivery/observation.ts";
 import type { RolloutDelivery } from "../../domain/data-flow/delivery/rollout-delivery.ts";
-import { KEEPS_CHANGE } from "../delivery/observations.ts";
 import { readRolloutDelivery } from "../delivery/rollout-delivery.ts";
 
 const WITH_CHECKS = 10;
@@ -46,17 +44,6 @@ async function readHosts(db: Db, { fleet, n, failuresFrom }: RolloutDetail): Pro
 /** What the caller has read already. */
 type Known = { groups: readonly CauseGroup[]; delivery: RolloutDelivery | undefined };
 
-async function readObserved(db: Db, { fleet, n }: RolloutDetail): Promise<(TroubledHost & { verdict: Verdict })[]> {
-  const { rows } = await db.query<TroubledHost & { verdict: Verdict }>(
-    `select host as uid, (select host_name from agents where uid = f.host) as "hostName", false as "isReverted",
-        null::float8 as "offlineMs", status->>'state' as state, ${CHECK} as check, verdict
-       from flow_observations f where fleet = $1 and n = $2 and verdict is not null and ${KEEPS_CHANGE} and ${isPresent("f.host")}
-      order by verdict <> 'harmful', offered_at, host`,
-    [fleet, n],
-  );
-  return rows;
-}
-
 async function readFailedBefore(db: Db, { fleet, n }: RolloutDetail): Promise<string[]> {
   const { rows } = await db.query<{ host: string }>(
     `select host from flow_checks where fleet = $1 and n = $2 and state = 'no_evidence'
@@ -86,26 +73,22 @@ async function readVanished(db: Db, { fleet, n }: RolloutDetail): Promise<string
   return rows[0]?.says;
 }
 
-type Flow = Pick<StoppedRollout, "flow" | "hosts" | "vanished">;
+type Flow = Pick<StoppedRollout, "flow" | "vanished">;
 
 async function readFlow(db: Db, it: RolloutDetail, known?: Known): Promise<Flow> {
   const hasChanged = it.counts.succeeded + it.counts.health_wait > 0;
-  if (it.kind !== "change" || !hasChanged || (it.ending !== null && it.finishedAt === null)) return { hosts: [] };
-  const observed = it.policy.dataFlow === undefined ? await readObserved(db, it) : [];
-  const hosts = observed.filter(({ verdict }) => verdict !== "open");
-  if (hosts.length > 0) return { flow: hosts[0]?.verdict, hosts };
-  if (it.state !== "waiting_approval" && it.state !== "paused") return { hosts };
-  if (it.state === "waiting_approval" && (await areUpdatedOffline(db, it))) return { flow: "offline", hosts };
+  if (it.kind !== "change" || !hasChanged || (it.ending !== null && it.finishedAt === null)) return {};
+  if (it.state !== "waiting_approval" && it.state !== "paused") return {};
+  if (it.state === "waiting_approval" && (await areUpdatedOffline(db, it))) return { flow: "offline" };
   const vanished = it.state === "waiting_approval" ? await readVanished(db, it) : undefined;
-  if (vanished !== undefined) return { flow: "vanished", vanished, hosts };
+  if (vanished !== undefined) return { flow: "vanished", vanished };
   const delivery = known === undefined ? await readRolloutDelivery(db, it) : known.delivery;
-  return { flow: delivery?.verdict === "losing" ? "failing" : observed[0]?.verdict, hosts };
+  return delivery?.verdict === "losing" ? { flow: "failing" } : {};
 }
 
 /** Whether the rollout has an entry. One that is being aborted or superseded keeps its holds, and needs no user. */
 export async function needsUser(db: Db, it: StoppedRollout): Promise<boolean> {
   const { state, ending, holds } = it.control;
-  if (isObservedHarm(it)) return true;
   if (state === "paused" || state === "waiting_approval")
     return (ending ?? "rollback") === "rollback" && (promotionWait(holds)?.waitsFor ?? "person") === "person";
   if (!isFinalState(state)) return false;
@@ -117,7 +100,7 @@ export async function needsUser(db: Db, it: StoppedRollout): Promise<boolean> {
 }
 
 export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Promise<StoppedRollout> {
-  const { flow, hosts, vanished } = await readFlow(db, it, known);
+  const { flow, vanished } = await readFlow(db, it, known);
   const { fleet, n, state, reason, control, endedBy, waves } = it;
   const hasStopped = state === "paused" || (isFinalState(state) && state !== "succeeded");
   const askedAt = state === "waiting_approval" ? waves.find((wave) => wave.state === state)?.askedAt : undefined;
@@ -140,6 +123,6 @@ export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Pro
     ...(it.holds.data_flow?.flow === "no_evidence" && { failedBefore: await readFailedBefore(db, it) }),
     isUngated: it.policy.dataFlow === undefined,
     groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayForHosts(control)) : []),
-    hosts: hasStopped && hosts.length === 0 ? await readHosts(db, it) : hosts,
+    hosts: hasStopped ? await readHosts(db, it) : [],
   };
 }

@@ -39,18 +39,16 @@ export async function recordProblem(tx: Db, name: RolloutName, reason: string | 
 }
 
 /**
- * Records the start or the end of a problem that sets no hold, such as a loss without a gate or an offline host.
- * Returns whether it did. The rollout's row must be locked.
+ * Records the start or the end of a problem that sets no hold, such as an offline host.
+ * The rollout's row must be locked.
  */
-export async function recordUnheldProblem(tx: Db, name: RolloutName, now: Date): Promise<boolean> {
+async function recordUnheldProblem(tx: Db, name: RolloutName, now: Date): Promise<void> {
   const problem = (await readBrief(tx, name, now)) ?? (await readWaitBrief(tx, name, now));
   const last = await readRecorded(tx, name);
   if (problem !== undefined && !isSame(last, problem))
     await recordDecision(tx, name, { kind: "problem", problem, isNamed: false, isUnheld: true }, now);
   else if (problem === undefined && last?.isUnheld)
     await recordDecision(tx, name, { kind: "resolved", headline: last.problem.headline }, now);
-  else return false;
-  return true;
 }
 
 /** For a running wave. It takes no lock while all is well. */

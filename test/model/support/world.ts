@@ -12,7 +12,6 @@ import { chooseRollback } from "../../../src/store/rollback/choose-rollback.ts";
 import { getRollout } from "../../../src/store/rollout/rollouts.ts";
 import { revokeRelease, unrevokeRelease } from "../../../src/store/artifact/releases.ts";
 import { transaction } from "../../../src/store/database.ts";
-import { observeRollouts } from "../../../src/store/delivery/observe-rollouts.ts";
 import { liftFreezes, setFreeze } from "../../../src/store/freeze/freeze-changes.ts";
 import { applySnapshot } from "../../support/worlds/rollout-world.ts";
 import { checkViews } from "../oracle/contradictions.ts";
@@ -334,7 +333,6 @@ export class World {
     this.clock.advance(step * MINUTE_MS);
     if (this.hasFlow) {
       const hosts = await reportFlow(this.#database.pool, this.hosts, fromMs, this.clock.ms());
-      await observeRollouts(this.#database.pool, new Date(this.clock.ms()));
       this.observe({ is: "flow", hosts, minutes: step });
     }
     await this.#rest();

@@ -1,7 +1,6 @@
 /** Adds up this process's flow reports by fleet and minute, writes the sums in batches, and evaluates them. */
 import { MinuteTotals, type FleetSample } from "../../../domain/data-flow/delivery/minute-sums.ts";
 import type { Pool } from "../../../store/database.ts";
-import { observeRollouts } from "../../../store/delivery/observe-rollouts.ts";
 import { settleMinutes, storeSums, SUMS_FLUSH_MS } from "../../../store/delivery/settle-minutes.ts";
 import { settleSilences, SILENT_AFTER_MS } from "../../../store/delivery/settle-silences.ts";
 
@@ -31,21 +30,13 @@ export function createSumBuffer({ pool, now, onError }: Deps): SumBuffer {
       onError(error);
     });
   };
-  let observesUntilMs = 0;
-  const observe = (): Promise<void> =>
-    observeRollouts(pool, now(), () => performance.now() < observesUntilMs).catch(onError);
-  const timer = setInterval(() => {
-    flush();
-    observesUntilMs = performance.now() + SUMS_FLUSH_MS / 4;
-    writing = writing.then(observe);
-  }, SUMS_FLUSH_MS).unref();
+  const timer = setInterval(flush, SUMS_FLUSH_MS).unref();
   return {
     add(samples) {
       for (const sample of samples) totals.addSample(sample);
     },
     async stop() {
       clearInterval(timer);
-      observesUntilMs = 0;
       flush();
       await writing;
     },

@@ -172,13 +172,13 @@ const STATE_NAMES: Record<FlowState, string> = {
   passed: "passed",
   suspect: "being checked again",
   backend: "in an outage",
-  no_evidence: "without evidence",
+  no_evidence: "unchecked",
   regressed: "regressed",
-  unfinished: "not checked",
+  unfinished: "unfinished",
   unconfirmed: "not passed",
 };
 
-/** For example "1 passed, 2 without evidence", then short lines of figures, each with its hosts, and the finding. */
+/** For example "1 passed, 2 unchecked", then short lines of figures, each with its hosts, and the finding. */
 export const describeWaveFlow = (flow: WaveFlow, nowMs?: number): string[] =>
   linesOf(flow, (group) => figureLines(group, nowMs));
 
@@ -217,7 +217,7 @@ const VERDICTS: Record<FlowState, string> = {
   passed: "the data flow check passed",
   suspect: "data flow is being checked again",
   backend: "data flow has dropped",
-  no_evidence: "data flow is not proved",
+  no_evidence: "data flow is unchecked",
   regressed: "data flow has regressed",
   unfinished: "the data flow check did not finish",
   unconfirmed: "data flow check has not passed",

@@ -212,7 +212,7 @@ export const fleetSpec = z
     rolloutPolicy: reference.optional().meta({
       description:
         "The RolloutPolicy for changes to this fleet. Defaults to `default`, which is " +
-        "built in: one wave, 10% at a time, pause when more than 10% fail.",
+        "built in: one canary with a bake of 15 minutes, then the other hosts, 10% at a time.",
     }),
     update,
     follows: follows.optional(),
