@@ -17,8 +17,8 @@ beforeAll(async () => {
   await site.sh("myrctl tokens create enrollment released > token");
   await site.commit({
     ...fleetFile("example", forContainer("otelcol-1")),
-    // That release has no such setting. Its supervisor reports no components, and the test collector lacks `count`.
-    ...fleetFile("released", { ...forContainer("released"), "Fleet.countServices": undefined }),
+    // That release's supervisor reports no components, and the test collector lacks `count`, unlike otelcol-contrib.
+    ...fleetFile("released", { ...forContainer("released"), "Fleet.countServices": false }),
   });
 });
 afterAll(() => site?.stop());

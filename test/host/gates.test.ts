@@ -46,7 +46,8 @@ describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () =
         },
       );
     const { host, fleet } = await enrolledHost(test, "files", { prepare: writeLogs });
-    await fleet.rollOut({ version: WITH_FILES, config: files("/var/log/app/*.log") });
+    // Catch-up would add the counting after this upgrade, and its restart would skip lines.
+    await fleet.rollOut({ version: WITH_FILES, config: files("/var/log/app/*.log"), fleet: { countServices: false } });
     const { uid } = await host.collector();
     const counted = await until("the host has counted half a minute of lines", async () => {
       const { history } = await api<Schemas["AgentFlow"]>(`/agents/${uid}/flow`);

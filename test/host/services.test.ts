@@ -21,7 +21,7 @@ import { api, until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 import { hasReported } from "./support/traffic.ts";
 
-const COUNTS = { countServices: {} };
+const OFF = { countServices: false };
 /** How long a service sends before a change, to count as a regular one. */
 const BASELINE_MS = 30_000;
 
@@ -53,7 +53,7 @@ async function nextExport({ exports }: Host): Promise<string> {
 describe.skipIf(cannotBoot).concurrent("a fleet that counts by service", () => {
   it("stops a filter for debug logs that drops the audit service, and takes the correct one", async (test) => {
     const { expect } = test;
-    const { host, hosts, fleet, through } = await sendingFleet(test, ["filtered", "filtered-later"], "logs", COUNTS);
+    const { host, hosts, fleet, through } = await sendingFleet(test, ["filtered", "filtered-later"], "logs", {});
     await hasReported(host, BASELINE_MS);
     const { rollout } = await fleet.rollOut(through(WRONG_FILTER));
     expect(rollout, JSON.stringify(rollout.services)).toMatchObject({ state: "paused", services: { lost: ["audit"] } });
@@ -74,9 +74,9 @@ describe.skipIf(cannotBoot).concurrent("a fleet that counts by service", () => {
 
   it("passes the gate when turned on or off, and stops a redaction that removes service names", async (test) => {
     const { expect } = test;
-    const { host, fleet, through } = await sendingFleet(test, ["redacted"], "traces", {});
+    const { host, fleet, through } = await sendingFleet(test, ["redacted"], "traces", OFF);
     await hasReported(host, 10_000);
-    const on = (await fleet.rollOut({ fleet: COUNTS })).rollout;
+    const on = (await fleet.rollOut({ fleet: {} })).rollout;
     expect(on.state, on.reason).toBe("succeeded");
     await host.collector(({ health, remoteConfig }) => health.ok && remoteConfig.drift?.length === 0);
 
@@ -84,7 +84,7 @@ describe.skipIf(cannotBoot).concurrent("a fleet that counts by service", () => {
     const { rollout } = await fleet.rollOut(through(REDACTION));
     expect(rollout, rollout.reason).toMatchObject({ counts: { rolled_back: 1 }, services: { lost: ["checkout"] } });
 
-    const off = (await fleet.rollOut({ ...through(), fleet: {} })).rollout;
+    const off = (await fleet.rollOut({ ...through(), fleet: OFF })).rollout;
     expect(off.state, off.reason).toBe("succeeded");
     expect(await nextExport(host)).toContain("checkout");
     expect(await host.run("cat /var/lib/opampsupervisor/effective.yaml")).not.toContain("myriarch-counts");

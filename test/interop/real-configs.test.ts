@@ -1,11 +1,13 @@
 /** Imports configurations that other projects publish. They are read in place; without them the tests are skipped. */
-import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Lexer, parse } from "yaml";
 import { isMap } from "../../src/domain/agents/config-compare.ts";
 import { lackingComponents, needsOf } from "../../src/domain/agents/config-needs.ts";
+import { countingIn, withoutCounting } from "../../src/domain/data-flow/services/render.ts";
 import { parseComponentList } from "../../src/domain/gitops/component-list.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
 import { fleets } from "../../src/domain/gitops/snapshot.ts";
@@ -21,7 +23,7 @@ import { isCertain } from "../../src/domain/secrets/spans.ts";
 import { findInComments, valuesInYaml } from "../../src/domain/secrets/yaml.ts";
 import { OUTSIDE_DATA } from "../../scripts/testing/outside-data.ts";
 import { buildPipelineCollector } from "../support/processes/go-peers.ts";
-import { canCutNetwork } from "../support/processes/no-network.ts";
+import { canCutNetwork, withoutNetwork } from "../support/processes/no-network.ts";
 import { skipPeers } from "../support/processes/peers.ts";
 import { openWatchAndImport, resolvedBy, start } from "../support/worlds/watch-and-import.ts";
 
@@ -55,6 +57,23 @@ function lostComments(originals: readonly Source[], { files }: ImportPlan): stri
   );
 }
 
+/** What a host gets of an imported configuration, if it cannot count by service and if it can. */
+function renderingsOf(source: Source): { plain: string; counted: string } {
+  const verdict = verdictOf(planImport([source], { keepSecrets: true, base: undefined, priority: 100 }));
+  const [plain = "", counted = ""] = [false, true].flatMap((withCounting) =>
+    fleets(verdict).flatMap((fleet) =>
+      renderFleet(verdict.objects, fleet, verdict.samples, undefined, withCounting).configurations.map((it) => it.text),
+    ),
+  );
+  return { plain, counted };
+}
+
+/** A section that only the counting fills does not come back as an empty one. */
+const withoutEmpty = (config: unknown): unknown[] =>
+  Object.entries(isMap(config) ? config : {}).filter(
+    ([, it]) => it !== null && (!isMap(it) || Object.keys(it).length > 0),
+  );
+
 const keysOf = (data: unknown, path: Path = []): Path[] =>
   isMap(data) ? Object.entries(data).flatMap(([key, value]) => [[...path, key], ...keysOf(value, [...path, key])]) : [];
 
@@ -66,6 +85,16 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
       return [...problemsOf(plan), ...lostComments([source], plan)];
     });
     expect(found).toEqual([]);
+  });
+
+  it("each renders the same with counting by service, apart from the added components", () => {
+    const counting = sources.filter((source) => {
+      const { plain, counted } = renderingsOf(source);
+      expect(withoutEmpty(withoutCounting(parse(counted))), source.label).toEqual(withoutEmpty(parse(plain)));
+      return countingIn(parse(counted)) !== undefined;
+    });
+    console.log(`${counting.length} of ${sources.length} count by service.`);
+    expect(counting.length).toBeGreaterThanOrEqual(130);
   });
 
   it("related configurations share a base blueprint, and still render equal to their originals", () => {
@@ -152,5 +181,32 @@ it.skipIf(!isExpected || skipPeers() !== undefined || !canCutNetwork())(
     console.log(
       `${runnable.length} of ${sources.length} run. Each imports exactly, and is refused with a lossy report.`,
     );
+  },
+);
+
+it.skipIf(!isExpected || skipPeers() !== undefined || !canCutNetwork())(
+  "each real configuration that a test collector accepts is accepted with counting by service",
+  { timeout: 1_800_000 },
+  async () => {
+    const binary = await buildPipelineCollector("0.164.1");
+    const folder = mkdtempSync(join(tmpdir(), "myriarch-real-configs-"));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    /** `validate` builds the pipelines, but starts nothing. */
+    const errorOf = (text: string): string | undefined => {
+      writeFileSync(join(folder, "config.yaml"), text);
+      const env = { PATH: process.env["PATH"], ...variablesOf(text) };
+      const command = withoutNetwork([binary, "validate", "--config=config.yaml"]);
+      const { status, stderr } = spawnSync("unshare", command, { cwd: folder, env, encoding: "utf8" });
+      return status === 0 ? undefined : stderr;
+    };
+    const accepted = sources
+      .map((source) => ({ label: source.label, ...renderingsOf(source) }))
+      .filter(({ plain }) => errorOf(plain) === undefined);
+    const counting = accepted.filter(({ plain, counted }) => counted !== plain);
+    console.log(
+      `${accepted.length} of ${sources.length} are accepted without counting. ${counting.length} of them count.`,
+    );
+    expect(counting.flatMap(({ label, counted }) => errorOf(counted)?.replace(/^/, `${label}: `) ?? [])).toEqual([]);
+    expect(counting.length).toBeGreaterThanOrEqual(13);
   },
 );

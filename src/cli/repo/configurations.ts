@@ -1,6 +1,7 @@
 /** Renders fleet configurations for sample agents, byte for byte as the server would. Pure. */
 import { createHash } from "node:crypto";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
+import { asNewHost } from "../../domain/fleet/count-services.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import { renderConfig } from "../../domain/fleet/render.ts";
 import { matches } from "../../domain/fleet/selector.ts";
@@ -23,12 +24,16 @@ export type Configuration = {
 export type Unrendered = { fleet: string; sample: string; message: string };
 export type Rendering = { configurations: Configuration[]; unrendered: Unrendered[] };
 
-/** The configurations that `fleet` gives to the samples that its selector matches, in their order. */
+/**
+ * The configurations that `fleet` gives to the samples that its selector matches, in their order. `withCounting` adds
+ * the counting by service that hosts get by default.
+ */
 export function renderFleet(
   objects: readonly GitObject[],
   fleet: Fleet,
   samples: readonly Sample[],
   version?: string,
+  withCounting = false,
 ): Rendering {
   const snapshot = { objects: [...objects] };
   const rendering: Rendering = { configurations: [], unrendered: [] };
@@ -37,7 +42,8 @@ export function renderFleet(
     const identity = identifier(snapshot, [agent])(agent);
     if (!matches(fleet.spec.selector, identity.labels)) continue;
     const used = version ?? desiredVersion(fleet)?.version ?? agent.version;
-    const rendered = renderConfig(snapshot, fleet, agent, used, sha256, identity);
+    const host = withCounting ? asNewHost(fleet, agent, used) : agent;
+    const rendered = renderConfig(snapshot, fleet, host, used, sha256, identity);
     const which = { fleet: fleet.name, sample: name };
     if (!rendered.ok) {
       rendering.unrendered.push({ ...which, message: rendered.message });

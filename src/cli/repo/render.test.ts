@@ -46,16 +46,30 @@ describe("render", () => {
     expect((await render("--fleet", "a\u202eb", deploy())).err).toContain("a\uFFFDb");
   });
 
-  test("for one agent, prints exactly the bytes that the server would send", async () => {
+  test("for one agent, prints exactly the bytes that a host gets without counting", async () => {
     await repository.write(FILES);
     const { code, out, err } = await render("--fleet", "core", deploy());
-    expect([code, err]).toEqual([0, ""]);
+    expect([code, err]).toEqual([0, expect.stringContaining("--counting")]);
     expect(out).toContain('host: "c1"'.replaceAll('"c1"', "c1"));
     expect(out).toContain('v: "0.161.0"');
     const [shown] = JSON.parse((await myrctl(["--json", "render", "--fleet", "core", deploy()])).out) as {
       sha256: string;
     }[];
     expect(createHash("sha256").update(out).digest("hex")).toBe(shown?.sha256);
+  });
+
+  test("--counting adds the counting by service, unless the fleet opts out", async () => {
+    await repository.write({
+      ...FILES,
+      "deploy/fleets/edge.yaml": fleet("edge", "edge", "0.161.0", ", countServices: false"),
+    });
+    const shown = async (...args: string[]): Promise<unknown[]> => {
+      const { out, err } = await render(...args, deploy());
+      return [out.includes("myriarch-counts"), err !== ""];
+    };
+    expect(await shown("--fleet", "core")).toEqual([false, true]);
+    expect(await shown("--fleet", "core", "--counting")).toEqual([true, false]);
+    expect(await shown("--fleet", "edge", "--counting")).toEqual([false, false]);
   });
 
   test("for several agents, prints YAML documents, each with its host, version and hash", async () => {
@@ -90,7 +104,7 @@ describe("render", () => {
 
   test("reports an agent that a higher-priority fleet takes", async () => {
     await repository.write({ ...FILES, "deploy/fleets/vip.yaml": fleet("vip", "core", "0.162.0", ", priority: 5") });
-    const { code, err } = await render("--fleet", "core", deploy());
+    const { code, err } = await render("--fleet", "core", "--counting", deploy());
     expect([code, err]).toEqual([0, expect.stringMatching(/^note: .*c1.*vip.*\n$/)]);
   });
 

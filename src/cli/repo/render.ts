@@ -36,6 +36,7 @@ type Options = RemoteOptions &
     agent?: string;
     diff?: string;
     collectorVersion?: string;
+    counting?: boolean;
   };
 
 const HELP = `
@@ -47,6 +48,8 @@ With --agent FILE, it uses the agents in that file instead, which has the format
 A single configuration is printed byte for byte. Several are printed as separate YAML documents, each starting
 with a comment (host, version, SHA-256). With --json, they are printed as JSON.
 On a terminal, secrets are masked. A file or pipe gets the exact text, so pass --mask for a CI log.
+
+By default, the server adds counting by service for each host that can count. --counting shows those components.
 
 With --fallback, it uses no sample. The names of host, node, pod and namespace become references to the
 environment variables of the collector chart. Any other attribute that a template reads needs --attribute.
@@ -69,6 +72,7 @@ export function addRender(program: Command, context: Context): void {
     .option("--agent <file>", "Render for the agents in this file instead of samples/agents")
     .option("--diff <revision>", "Print the diff against this revision of the same repository")
     .option("--collector-version <version>", "Collector version that templates see (default: the fleet's)")
+    .option("--counting", "Add the counting by service that hosts get by default")
     .option("--mask", "Mask secrets (default: only on a terminal and with --diff)")
     .option("--no-mask", "Print the exact configuration on a terminal too");
   addFallbackOptions(command);
@@ -95,8 +99,12 @@ async function runRender(
   const fleet = fleetOf(verdict, options.fleet, revision);
   if (options.fallback === true) return printFallback(verdict, fleet, versionOf(options), options, context);
   const samples = options.agent === undefined ? verdict.samples : await readAgents(options.agent);
-  const rendering = renderFleet(verdict.objects, fleet, samples, versionOf(options));
+  const render = (withCounting = false): Rendering =>
+    renderFleet(verdict.objects, fleet, samples, versionOf(options), withCounting);
+  const rendering = render(options.counting);
   explainEmpty(rendering, options, context);
+  if (render(true).configurations.some(({ text }, at) => text !== rendering.configurations[at]?.text))
+    context.io.err("note: hosts that can count by service also get the components that --counting shows");
   const configurations = shownConfigurations(rendering.configurations, verdict.objects, options, context);
   if (configurations.length > 0) context.showFile(configurations, () => print(configurations));
   return codeOf(rendering);
@@ -123,10 +131,12 @@ async function runDiff(
     if (is === undefined || was === undefined) return 1;
     const fleet = fleetOf(is, options.fleet, newer);
     const samples = options.agent === undefined ? is.samples : await readAgents(options.agent);
-    const rendering = renderFleet(is.objects, fleet, samples, versionOf(options));
+    const rendering = renderFleet(is.objects, fleet, samples, versionOf(options), options.counting);
     const before = fleets(was).find(({ name }) => name === fleet.name);
     const old =
-      before === undefined ? [] : renderFleet(was.objects, before, samples, versionOf(options)).configurations;
+      before === undefined
+        ? []
+        : renderFleet(was.objects, before, samples, versionOf(options), options.counting).configurations;
     explainEmpty(rendering, options, context);
     const known = knownSecrets(was.objects, is.objects);
     const patches = rendering.configurations.flatMap((configuration) => {

@@ -77,7 +77,7 @@ test("the added components change nothing that is read from a configuration", ()
   expect(compareTexts({ before, after }, 1)).toMatchObject({ effects: [], references: [] });
 });
 
-test("without the setting, components and pipelines with the same names are the user's own", () => {
+test("without counting, components and pipelines with the same names are the user's own", () => {
   const named = (name: string) => {
     const [batch, exporter] = [`batch/${name}`, `otlp_http/${name}`];
     const config = {
@@ -135,6 +135,42 @@ test.each<[string, boolean, Partial<CountingFacts>, Partial<FleetAgent>?, string
   expect(render(ON, { ...host, counting: { hasListener: true, build, ...facts } }, version)).toBe(
     counts ? after : before,
   );
+});
+
+const DEFAULT: Fleet = { ...OFF, countsByDefault: true };
+const ABLE = { counting: { hasListener: true, build } };
+const isCounted = (text: string): boolean => countingIn(parseRendered(text)) !== undefined;
+
+test.each<[unknown, boolean, boolean]>([
+  [undefined, true, false],
+  [false, false, false],
+  [true, true, true],
+  [{}, true, true],
+])(
+  "with countServices %j, a host counts: %s, and in a snapshot from before the default: %s",
+  (setting, ...expected) => {
+    const stored = fleetOf({ countServices: setting });
+    expect([{ ...stored, countsByDefault: true as const }, stored].map((it) => isCounted(render(it, ABLE)))).toEqual(
+      expected,
+    );
+  },
+);
+
+test("by default, an upgrade to an unknown custom build goes without the counting", () => {
+  const host = { ...ABLE, serviceName: "acme" };
+  expect([render(DEFAULT, host, "0.162.0"), isCounted(render(DEFAULT, host))]).toEqual([before, true]);
+  expect(isCounted(render(DEFAULT, ABLE, "0.162.0"))).toBe(true);
+});
+
+test.each<object>([
+  { exporters: { ...CONFIG.exporters, "otlp_http/myriarch-counts": {} } },
+  { receivers: { otlp: { protocols: { grpc: { endpoint: "0.0.0.0:14319" } } } } },
+])("by default, a blueprint with %j goes without the counting", (more) => {
+  const blueprint = object("Blueprint", { config: { ...CONFIG, ...more } });
+  const [own, asked, given] = [OFF, fleetOf({ countServices: {} }), DEFAULT].map((it) =>
+    render(it, ABLE, "0.161.0", blueprint),
+  );
+  expect([asked, given, own?.includes("receivers")]).toEqual(["invalid_config", own, true]);
 });
 
 test.each<[object, Fleet, boolean]>([

@@ -2,7 +2,12 @@
 import { hasCounting, definedComponents, pipelinesOf, respell } from "../collector/config.ts";
 import { COUNTING_NAME, hasCountingName } from "../collector/counting.ts";
 import type { Counting } from "../data-flow/services/render.ts";
-import { hostObstacle, type BeforeCounting, type CountingFacts } from "../data-flow/services/support.ts";
+import {
+  COUNTING_NEEDS,
+  hostObstacle,
+  type BeforeCounting,
+  type CountingFacts,
+} from "../data-flow/services/support.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 import { listeningPorts } from "../updater/listening-ports.ts";
 import type { FleetAgent } from "./agent.ts";
@@ -28,6 +33,13 @@ export function whyUncounted(fleet: Fleet, agent: FleetAgent, version: string): 
   return hostObstacle(SAMPLE_FACTS, distribution, version, version);
 }
 const SAMPLE_FACTS: CountingFacts = { hasListener: true, build: "unreported" };
+
+/** Makes a sample agent stand for a new host, to which the default applies. */
+export function asNewHost(fleet: Fleet, agent: FleetAgent, version: string): FleetAgent {
+  if (whyUncounted(fleet, agent, version) !== undefined) return agent;
+  const build = { names: COUNTING_NEEDS, hasOtlpHttp: true };
+  return { ...agent, counting: { hasListener: true, build, previous: { version, build } } };
+}
 
 /** The default depends on what a host reports, so it does not apply to a sample agent. */
 export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): FleetCounting | undefined {

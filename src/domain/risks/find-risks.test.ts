@@ -212,5 +212,6 @@ test("a new version or parameter needs no comparison", () => {
 });
 
 test("a fleet that stops counting by service loses a gate", () => {
-  expect(gates([fleet("a", "countServices: {}")], [fleet("a")])).toBe("countServices removed");
+  expect(gates([fleet("a")], [fleet("a", "countServices: false")])).toBe("countServices removed");
+  expect(gates([fleet("a", "countServices: {}")], [fleet("a")])).toBe("");
 });

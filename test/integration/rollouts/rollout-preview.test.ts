@@ -309,6 +309,7 @@ test("only hosts that can count by service are changed for it, and the preview e
   expect(shown.effects?.toSorted((a, b) => (a.message < b.message ? -1 : 1))).toMatchObject([
     { code: "services_not_counted", message: mentioning("connectors/count") },
     { code: "services_not_counted", message: mentioning("updater") },
+    { code: "services_counted", message: mentioning("2 hosts") },
   ]);
 
   await pool.query("delete from plan_marks");

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { parseDocument } from "yaml";
 import { startRealHost } from "../../../src/demo/stage/real-host.ts";
 import type { Stage } from "../../../src/demo/stage/stage.ts";
+import { COUNTS_PORT_VARIABLE } from "../../../src/domain/fleet/count-services.ts";
 import { enrollmentSnippet } from "../../../src/domain/agents/enrollment-snippet.ts";
 import { metricsArgs } from "../processes/peers.ts";
 
@@ -46,6 +47,7 @@ export async function startFlowHost(
     ports: { supervisorHealth: await take("supervisor"), collectorHealth: await take("health") },
     attributes: { "otlp.port": String(otlpPort), ...attributes },
     snippet: { ...snippet, files },
+    env: { [COUNTS_PORT_VARIABLE]: String(await take("counts")) },
     software: {
       supervisor: [supervisor],
       collectorArgs: metricsArgs(await take("metrics")),

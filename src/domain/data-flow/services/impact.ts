@@ -124,7 +124,7 @@ export function describeImpact(
 ): string {
   const compared = rows.filter(({ before }) => before !== null && before > 0);
   if (compared.length === 0)
-    return `The effect on single services is unknown: ${checked === 0 ? "the data flow gate has checked no host" : "the hosts counted no service before the change (see countServices)"}.`;
+    return `The effect on single services is unknown: ${checked === 0 ? "the data flow gate has checked no host" : "the hosts counted no service before the change"}.`;
   const named = ({ name, signal, before, after }: ServiceRow): string =>
     `${quoteName(name)} (${signal}${after && before ? ` ${changeText(after / before - 1)}` : ""})`;
   const sentence = (label: string, own: readonly ServiceRow[]): string[] =>
