@@ -94,7 +94,7 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
       return countingIn(parse(counted)) !== undefined;
     });
     console.log(`${counting.length} of ${sources.length} count by service.`);
-    expect(counting.length).toBeGreaterThanOrEqual(130);
+    expect(counting.length).toBeGreaterThanOrEqual(144);
   });
 
   it("related configurations share a base blueprint, and still render equal to their originals", () => {
