@@ -12,6 +12,7 @@ import {
   REST,
   UNTIL_WINDOW_CLOSED,
 } from "./support/examples.ts";
+import { mentioning } from "../support/mentioning.ts";
 import type { Host } from "./support/hosts.ts";
 import { EDGE, INSTALLED, type Policy } from "./support/repository.ts";
 import { World, type WorldOptions } from "./support/world.ts";
@@ -203,6 +204,21 @@ describe("updaters that can downgrade only to their previous version", () => {
       expect(await world.notRolledBack(must(world.newest))).toBe(0);
     });
 
+    test("it gets the fix, and nothing of that commit, if the commit is aborted before the host reconnects", async () => {
+      const host = await missFix();
+      await accept("abort");
+      expect(await world.explain(host)).toMatchObject({ waitsFor: "host", says: mentioning("edge/0") });
+      const since = world.receipts.length;
+      await world.setConnected(host, true);
+      await world.wait(60);
+      expect(runsSince(host, since)).toEqual([
+        [INSTALLED, 100],
+        [fix, 102],
+      ]);
+      expect(count({ version: fix, batch: 102, sampling: 1 })).toBe(3);
+      expect(await world.explain(host)).toMatchObject({ waitsFor: "person", says: mentioning(fix, "aborted") });
+    });
+
     test("a failed fix returns it to its good version, not to the stopped one", async () => {
       const host = await missFix();
       host.cannotInstall = fix;
@@ -210,6 +226,24 @@ describe("updaters that can downgrade only to their previous version", () => {
       await accept("approve");
       expect([host.version, host.config?.batch]).toEqual([INSTALLED, 100]);
     });
+  });
+
+  test.each([
+    ["the fix of a configuration", { batch: 101 }, { batch: 102 }],
+    ["the revert of a version", { version: "0.162.0" }, { version: INSTALLED }],
+  ])("a host that missed %s gets it after an unrelated commit is aborted", async (_name, bad, fix) => {
+    await createFleet();
+    await world.commit({ ...bad, policy: { waves: [{ name: "canary", upTo: 2 }, ...APPROVED.waves.slice(1)] } });
+    await accept("abort");
+    const host = hostWith(bad);
+    await world.setConnected(host, false);
+    await world.commit({ ...fix, policy: AT_ONCE });
+    await world.wait(2 * DAY);
+    await world.commit({ sampling: 2, policy: ASKS_FIRST });
+    await accept("abort");
+    await world.setConnected(host, true);
+    await world.wait(60);
+    expect(count({ ...fix, sampling: 1 })).toBe(3);
   });
 
   test("a host that allows downgrades gets the fix directly", async () => {

@@ -102,15 +102,18 @@ export async function readOrigins(
                 group by 1, 2, 3) a
            join changes r using (fleet, n)),
      own as materialized (
-       select *, max(at) filter (where state = 'succeeded' and has_succeeded) over (partition by host) as good_at from dated),
+       select *, max(at) filter (where state = 'succeeded' and has_succeeded) over (partition by host) as good_at,
+           max(at) filter (where state = 'succeeded' and not was_offered) over (partition by host)
+             > max(at) filter (where was_offered) over (partition by host) as has_missed_good from dated),
      found as materialized (
        select t.host, t.to_version, encode(t.to_config_hash, 'hex') as to_config, t.is_newcomer and t.fleet = w.fleet as is_newcomer,
-           t.was_changed or o.was_offered as was_changed, o.created_at, o.at, ${BACK_VERSION} as version, ${BACK_CONFIG} as config, ${OWED} as owed
+           t.was_changed or o.was_offered as was_changed, o.has_missed_good, o.created_at, o.at, ${BACK_VERSION} as version, ${BACK_CONFIG} as config, ${OWED} as owed
          from own o join targets t using (fleet, n, host) left join wanted w using (host)
         where o.state <> 'succeeded' and o.at > coalesce(o.good_at, '-infinity') and o.at > coalesce(w.settled_at, '-infinity'))
      select host, (array_agg(version order by created_at) filter (where to_version is not null))[1] as version,
          (array_agg(config order by created_at) filter (where to_config is not null))[1] as config,
          array_remove(array_agg(to_version) || array_agg(to_config), null) as brought, bool_or(was_changed) as "wasChanged",
+         bool_or(has_missed_good) is true as "hasMissedGood",
          bool_or(is_newcomer) is true as "isNewcomer", (array_agg(owed order by at desc, created_at) filter (where owed is not null))[1] as owed
        from found group by host`,
     [hosts, skip.map(({ fleet }) => fleet), skip.map(({ n }) => n)],

@@ -54,6 +54,7 @@ export class History {
     const rollout = this.find(offer);
     if (rollout === undefined || offer.direction !== "forward") return;
     rollout.receivers.add(host);
+    record.awaitsFix = false;
     if (record.indexOf(rollout) < 0) record.reachedAt.set(rollout, record.goods.length);
     const last = record.undone.at(-1);
     const isNewer = last?.by !== rollout && !isPartOf(receipt, record.good);
@@ -172,7 +173,8 @@ export class History {
     rollout.fleet.isPaused = false;
     for (const one of this.#members.hosts) {
       const isReturning = one.undone.some(({ by }) => by !== rollout);
-      if (!isReturning && (one.fleet === rollout.fleet || one.undone.length > 0)) one.isKept = true;
+      const isDueFix = one.awaitsFix && one.isChanged && one.undone.length === 0;
+      if (!isReturning && !isDueFix && (one.fleet === rollout.fleet || one.undone.length > 0)) one.isKept = true;
     }
   }
 

@@ -127,6 +127,8 @@ export class HostRecord extends Past {
   hasMovedIn = false;
   /** True after an abort: the host must keep the state that it runs. */
   isKept = false;
+  /** True if a rollout has succeeded, and no rollout has reached the host since. A later abort does not withhold that fix. */
+  awaitsFix = false;
   /** True if a rollback or revert is returning the host to its good state. No window or freeze delays that. */
   isReturning = false;
   /** True if a rollback requires the host to return to its good state, and no later change has reached the host. */
@@ -203,6 +205,7 @@ export class HostRecord extends Past {
     this.isReturning &&= isSameState(before, this.good);
     this.isMoving = false;
     this.isKept = false;
+    this.awaitsFix = true;
     this.mustReturn = false;
     this.undone = [];
   }

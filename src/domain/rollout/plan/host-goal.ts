@@ -36,11 +36,12 @@ export function goalOfHost(fleet: FleetGoal, host: PlanHost): HostGoal | null {
     if (state !== null) return { state, by: "rollback" };
     // Only a newer change can help a host that cannot be rolled back.
     if (fleet.stage !== "good" && fleet.stage !== "rolling_out") return null;
-  } else if (fleet.stage === "good") {
-    const before = beforeCatchUp(host);
-    if (before !== null) return before;
   }
   const state = stateOf(fleet, host);
+  if (owed === null && state !== null && (fleet.stage === "good" || fleet.stage === "stopped")) {
+    const before = beforeCatchUp({ ...host, want: state });
+    if (before !== null) return before;
+  }
   const config = host.is.hasConfig ? null : firstConfigOf(fleet, host);
   const isRollingOut = fleet.stage === "rolling_out";
   if (config !== null)
@@ -164,8 +165,8 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
   const config = fleet.hasBaselineRun() ? good.config : null;
   // Git no longer allows the last known good version.
   if (fleet.stage === "choice_dropped") return { config, version: good.version === want.version ? good.version : null };
-  // An abort moves nothing: neither its targets, nor a host that has the change already.
-  if (origin !== null) return null;
+  // An abort moves neither its targets, nor a host that has the change already. But it withholds no earlier fix.
+  if (origin !== null && !(origin.wasChanged && origin.hasMissedGood === true)) return null;
   return {
     version: is.version === want.version ? null : good.version,
     config: is.config === want.config ? null : config,

@@ -43,6 +43,8 @@ export type Origin = WantedState & {
   wasChanged: boolean;
   /** The versions and configuration hashes that those changes were to give the host. */
   brought: readonly string[];
+  /** Since the host's last offer, a rollout that included the host has succeeded without reaching it. */
+  hasMissedGood?: boolean;
   isNewcomer?: boolean;
   owed?: OwedReturn | null;
 };
