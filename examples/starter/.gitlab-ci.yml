@@ -38,7 +38,7 @@ forecast:
       when: never
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   script:
-    - myrctl forecast . --fail-on-loss --against "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
+    - myrctl forecast . --against "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
 
 changes:
   rules:

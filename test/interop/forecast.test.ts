@@ -25,8 +25,9 @@ const codes = (lines: FleetForecast["effects"] = []) => lines.map(({ code }) => 
 async function planned(edits: readonly Edit[], ...flags: string[]): Promise<FleetForecast | undefined> {
   await change(edits);
   const { out, err, code } = await plan("--json", ...flags);
-  expect({ err, code }).toEqual({ err: "", code: 0 });
   const [found] = (JSON.parse(out) as { forecast: FleetForecast[] }).forecast;
+  const isLosing = codes(found?.effects).includes("loss_not_accepted");
+  expect({ err, code }).toEqual(isLosing ? { err: expect.stringContaining("demo"), code: 1 } : { err: "", code: 0 });
   expect(JSON.stringify(found ?? {})).not.toContain("planted");
   return found;
 }
@@ -392,7 +393,9 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
   test("a stripped name is a loss, which --write declares only by name", async () => {
     await site.repository.write({ "samples/data/demo.jsonl": logSample(200) });
     await change(transforming('delete_key(resource.attributes, "service.name")'));
-    expect([await plan(), await plan("--fail-on-loss")]).toMatchObject([{ code: 0 }, { code: 1 }]);
+    expect([await plan(), await forecast(), await forecast("--fail-on-loss")].map(({ code }) => code)).toEqual([
+      1, 1, 1,
+    ]);
     const accepting = ["--write", "--accept-loss", "cart"];
     expect(await forecast(...accepting)).toMatchObject({
       code: 1,
@@ -408,14 +411,14 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     ["a rename", transforming(`set(resource.attributes["service.name"], "basket") where ${isCart}`), 40, "cart"],
     ["a filter without a sample", adding("logs", "filter/one", `{logs: {log_record: ['${isCart}']}}`), 0, "cart"],
     ["stripped names without a sample", DELETE_NAME, 0, "(unsampled services)"],
-  ])("--fail-on-loss fails for %s, until an entry names the service", async (_, edits, records, service) => {
+  ])("forecast fails for %s, until an entry names the service", async (_, edits, records, service) => {
     if (records > 0) await site.repository.write({ "samples/data/demo.jsonl": logSample(records) });
     await change(edits);
     const declaring = async (entry: string) => {
       await site.repository.write({
         "policy.yaml": SHOP["policy.yaml"].replace("{} #", `{expected: [{${entry}, drop: "100%"}]} #`),
       });
-      return forecast("--fail-on-loss");
+      return forecast();
     };
     expect(await declaring("exporter: otlp_http/main")).toMatchObject({
       code: 1,
@@ -426,6 +429,7 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
 
   test("--fail-on-loss does not pass a change that it could not check", async () => {
     await change(DROP_DEBUG);
+    expect(await plan("--against", "nowhere")).toMatchObject({ code: 0 });
     expect(await plan("--fail-on-loss", "--against", "nowhere")).toMatchObject({ code: 2 });
     expect(await plan("--fail-on-loss", "--no-forecast")).toMatchObject({ code: 2, out: "" });
   });

@@ -1,5 +1,5 @@
 /** `myrctl forecast`: its options and help. The rest is loaded when the command runs. */
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { type Context, collect } from "../command.ts";
 import { withValidator } from "../repo/validation.ts";
 import { UsageError } from "../usage-error.ts";
@@ -10,8 +10,8 @@ Sends a sample through each changed fleet's pipelines in both revisions, in a re
 or that of "myrctl sample", or samples/data/FLEET.jsonl, or else the tests' inputs and a built-in one. If a server is
 configured and has applied a commit of this repository, its live rates scale the result.
 
-Exit codes: 0 done, 1 a revision is invalid or --write left a change undeclared, 2 could not run, or the new
-revision fails on the sample.
+Exit codes: 0 done, 1 a revision is invalid, a service or its name is lost without a declaration, or --write left a
+change undeclared, 2 could not run, or the new revision fails on the sample.
 
 Examples:
   myrctl forecast                                Show what your change does to the data
@@ -39,15 +39,15 @@ export function addForecast(program: Command, context: Context): void {
       "--margin <points>",
       "With --write: how far a host may differ (default: 10%, more for a small sample)",
       marginOf,
-    );
+    )
+    // CI files pass it. It asks for nothing that this command does not do anyway.
+    .addOption(new Option("--fail-on-loss").hideHelp());
   addForecastOptions(command, "the server's commit, origin's default branch, or HEAD")
     .addHelpText("after", HELP)
     .action(async (folder: string | undefined, options: CommandOptions) => {
       if (options.margin !== undefined && options.write !== true) throw new UsageError("--margin requires --write");
       if (options.acceptLoss !== undefined && options.write !== true)
         throw new UsageError("--accept-loss requires --write");
-      if (options.failOnLoss === true && options.write === true)
-        throw new UsageError("pass --fail-on-loss or --write, not both");
       const { forecastFolder } = await import("./forecast-folder.ts");
       await withValidator(context, (running) => forecastFolder(folder ?? ".", options, context, running));
     });

@@ -23,7 +23,7 @@ import { writeForecasts, type Written } from "./write-forecast.ts";
 import { DECLARED } from "../../domain/data-flow/gate/forecasts.ts";
 import { UNACCEPTED } from "../../domain/forecast/accepted-losses.ts";
 import { COLLECTOR_FAILS } from "../../domain/forecast/collector-errors.ts";
-import { checkLosses } from "./fail-on-loss.ts";
+import { reportLosses } from "./fail-on-loss.ts";
 import { shortId } from "../../domain/commit/commit-state.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
 
@@ -81,7 +81,8 @@ export async function forecastFolder(
     ),
   );
   if (options.against === undefined) noteUnfinished(unfinished.commits, forecasts, options, context);
-  return options.failOnLoss === true ? checkLosses(forecasts, context) : conclude(forecasts, written, options, context);
+  if (options.write !== true && reportLosses(forecasts, context)) return 1;
+  return conclude(forecasts, written, options, context);
 }
 
 const hasRun = (forecasts: readonly FleetForecast[]): boolean =>

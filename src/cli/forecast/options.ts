@@ -15,7 +15,6 @@ export type ForecastOptions = FetchOptions & {
   sample?: string[];
   collector?: string[];
   path?: string;
-  failOnLoss?: boolean;
 };
 
 export function addForecastOptions(command: Command, base: string): Command {
@@ -25,7 +24,6 @@ export function addForecastOptions(command: Command, base: string): Command {
       collect,
     ),
     new Option("--collector <path>", "Use this collector instead of a download (repeatable)").argParser(collect),
-    new Option("--fail-on-loss", "Exit with 1 if a service or its name is lost without a declaration, 2 if unknown"),
   ];
   for (const option of options) command.addOption(option.helpGroup("Forecast:"));
   return addFetchOptions(command);

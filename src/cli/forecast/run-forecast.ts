@@ -150,7 +150,6 @@ async function forecastFleet(job: Running, before: Fleet | undefined, after: Fle
     const losses = unacceptedLosses(
       variants.flatMap(({ streams }) => streams),
       granted,
-      job.options.failOnLoss === true,
     );
     return { ...report, effects: [...losses, ...report.effects, ...fromConfigs], notes };
   } catch (error) {

@@ -17,16 +17,15 @@ export const lostIn = ({ streams }: FleetForecast): string[] => [
 /** What the built-in sample's service is called in messages and declarations. */
 const UNSAMPLED = "(unsampled services)";
 
-/** The losses that the gate's own rule would not accept. `isStrict` counts every name that is gone. */
+/** The losses that the gate's own rule would not accept. A name that is gone counts too. */
 export function unacceptedLosses(
   streams: readonly StreamForecast[],
   granted: Pick<FlowPolicy, "allowances" | "forecasts">,
-  isStrict: boolean,
 ): Finding[] {
   return [...Map.groupBy(streams, keyOf).values()].flatMap((same) => {
     const [{ id, signal: kind }] = same as [StreamForecast];
     const signal = OTLP[kind].pipeline;
-    const names = [...new Set(same.flatMap(({ lost, gone }) => (isStrict ? [...lost, ...gone] : lost)))]
+    const names = [...new Set(same.flatMap(({ lost, gone }) => [...lost, ...gone]))]
       .map((name) => (name === BUILT_IN_SERVICE ? UNSAMPLED : name))
       .filter((name) => serviceDrop(granted, { signal, name: serviceName(name) }, [id]) < 1);
     const message = `${id} would get no ${signal} under the ${names.length === 1 ? "name" : "names"} ${namesText(names)}, and no declaration accepts that`;

@@ -38,4 +38,4 @@ jobs:
       - name: Get myrctl
         run: sh .ci/install-myrctl.sh
       - name: Forecast
-        run: myrctl forecast . --fail-on-loss --against "$(git merge-base HEAD "origin/$GITHUB_BASE_REF")"
+        run: myrctl forecast . --against "$(git merge-base HEAD "origin/$GITHUB_BASE_REF")"

@@ -17,6 +17,7 @@ import { UsageError } from "../../usage-error.ts";
 type PlanOptions = ForecastOptions & {
   folder?: string;
   forecast: boolean;
+  failOnLoss?: boolean;
   all?: boolean;
   format?: "text" | "markdown";
   comment?: boolean;
@@ -34,7 +35,8 @@ export function addPlan(program: Command, context: Context): void {
     .addOption(new Option("--format <format>", "Print text, or Markdown with diffs").choices(["text", "markdown"]))
     .option("--comment", "In a GitHub, GitLab or Gitea job: keep the plan in one comment on the pull request")
     .option("--comment-key <name>", "With --comment: keep a separate comment under this name")
-    .option("--no-forecast", "Do not run samples through a collector");
+    .option("--no-forecast", "Do not run samples through a collector")
+    .option("--fail-on-loss", "Also fail, with 2, if no sample could be compared. A measured loss always exits with 1");
   addForecastOptions(command, "the server's commit").action((revision: string | undefined, options: PlanOptions) =>
     runPlan(context, revision, options),
   );
@@ -78,8 +80,13 @@ async function runPlan(context: Context, revision: string | undefined, options: 
   if (pull !== undefined)
     await postComment(context, pull, key, (maxBytes) => planMarkdown(plan, { name: commit, all, maxBytes }));
   if (!plan.valid || isAtFault(plan)) context.exitCode(1);
-  else if (options.failOnLoss === true)
-    context.exitCode((await import("../../forecast/fail-on-loss.ts")).checkLosses(plan.forecast ?? [], context));
+  else if (options.forecast) context.exitCode(await checkLosses(plan.forecast ?? [], options, context));
+}
+
+async function checkLosses(forecasts: FleetForecast[], { failOnLoss }: PlanOptions, context: Context): Promise<number> {
+  const { reportLosses, reportUnknown } = await import("../../forecast/fail-on-loss.ts");
+  if (reportLosses(forecasts, context)) return 1;
+  return failOnLoss === true && reportUnknown(forecasts, context) ? 2 : 0;
 }
 
 type Previewer = (more: { measured?: MeasuredFleet[] }) => Promise<PlanPreview>;
