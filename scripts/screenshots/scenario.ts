@@ -4,6 +4,7 @@ import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { TourApi } from "../../src/demo/tour/api.ts";
 import { beginFleet } from "../../src/demo/tour/begin.ts";
+import { commitPolicy } from "../../src/demo/tour/commit-policy.ts";
 import { createFacts, FactFailed } from "../../src/demo/tour/facts.ts";
 import { addFilter } from "../../src/demo/tour/lose-data.ts";
 import { describeRollout, FLEET, hasStopped, setVersion } from "../../src/demo/tour/parts.ts";
@@ -15,6 +16,7 @@ export const ROLLOUT = 2;
 export async function runScenario(stage: Stage, api: TourApi): Promise<void> {
   const facts = createFacts(console.log, () => performance.now());
   await beginFleet(stage, api, true);
+  await commitPolicy({ stage, api }, "Approve the last wave", moveApproval);
   await stage.repository.commit("Upgrade to 0.162.0 and limit the collector's memory", changeFleet);
   await facts.until(
     `${FLEET}/${ROLLOUT} waits for approval`,
@@ -33,7 +35,10 @@ async function changeFleet(work: string): Promise<void> {
     editYaml(join(work, "blueprints/demo.yaml"), ["spec", "config", ...path], value);
   await editConfig(["processors", "memory_limiter"], { check_interval: "1s", limit_mib: 512 });
   await editConfig(["service", "pipelines", "metrics", "processors"], ["memory_limiter", "resource", "batch"]);
-  // The approval moves to the last wave, so that more than one host has data flow to compare.
+}
+
+/** The approval moves to the last wave, so that more than one host has data flow to compare. */
+async function moveApproval(work: string): Promise<void> {
   const editWave = (index: number, wave: object): Promise<void> =>
     editYaml(join(work, "policies/demo.yaml"), ["spec", "waves", index], wave);
   await editWave(1, { name: "quarter", upTo: "25%", bake: "10s" });

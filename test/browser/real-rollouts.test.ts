@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { commitPolicy } from "../../src/demo/tour/commit-policy.ts";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { TourApi } from "../../src/demo/tour/api.ts";
@@ -125,6 +126,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
   });
 
   it("promotes a rollout past a leading fleet that has no hosts", async () => {
+    await commitPolicy({ stage, api }, "Try a quiet host first", startWithQuietHost);
     await commit("Filter noisy logs", addFilterBehindStaging);
     await openFromList("demo #3");
     await state("Waiting for promotion");
@@ -199,15 +201,6 @@ async function addFilterBehindStaging(work: string): Promise<void> {
     editYaml(join(work, "blueprints/demo.yaml"), ["spec", "config", ...path], value);
   await config(["processors", FILTER], { logs: { log_record: ["true"] } });
   await config(["service", "pipelines", "logs"], { receivers: ["otlp"], processors: [FILTER], exporters: ["debug"] });
-  const group = (name: string) => ({ matchLabels: { "sim.group": name } });
-  const waves = [
-    { name: "canary", selector: group("quiet"), upTo: 1 },
-    { name: "noisy", selector: group("noisy"), upTo: 1, approval: "required", bake: "1h" },
-  ];
-  await editYaml(join(work, "policies/demo.yaml"), ["spec", "waves"], waves);
-  // With a short wait, the data flow gate could end with no evidence on an overloaded machine.
-  await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow", "maxWait"], "3m");
-  await editYaml(join(work, "policies/demo.yaml"), ["spec", "targetTimeout"], "10m");
   const spec = { selector: group("staging"), priority: 1, blueprint: "base", version: { target: "0.161.0" } };
   const staging = { apiVersion: "myriarch.dev/v1alpha1", kind: "Fleet", metadata: { name: "staging" }, spec };
   await writeFile(join(work, "fleets/staging.yaml"), JSON.stringify(staging));
@@ -217,6 +210,19 @@ async function addFilterBehindStaging(work: string): Promise<void> {
   const forecast = { items: "-38%", configuration: keyOfFleet(objects, FLEET) };
   const expected = [{ fleet: FLEET, exporter: "debug", signal: "logs", forecast }];
   await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow", "expected"], expected);
+}
+
+const group = (name: string) => ({ matchLabels: { "sim.group": name } });
+
+async function startWithQuietHost(work: string): Promise<void> {
+  const waves = [
+    { name: "canary", selector: group("quiet"), upTo: 1 },
+    { name: "noisy", selector: group("noisy"), upTo: 1, approval: "required", bake: "1h" },
+  ];
+  await editYaml(join(work, "policies/demo.yaml"), ["spec", "waves"], waves);
+  // With a short wait, the data flow gate could end with no evidence on an overloaded machine.
+  await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow", "maxWait"], "3m");
+  await editYaml(join(work, "policies/demo.yaml"), ["spec", "targetTimeout"], "10m");
 }
 
 async function commit(message: string, edit: (work: string) => Promise<void>): Promise<void> {

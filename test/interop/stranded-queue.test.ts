@@ -12,6 +12,7 @@ import type { z } from "zod";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { TourApi } from "../../src/demo/tour/api.ts";
+import { commitPolicy } from "../../src/demo/tour/commit-policy.ts";
 import type { agentFlow } from "../../src/domain/api-schemas/data-flow.ts";
 import { buildPipelineCollector, buildSupervisor } from "../support/processes/go-peers.ts";
 import { skipPeers } from "../support/processes/peers.ts";
@@ -76,17 +77,20 @@ function configOf(exporter: string, draining?: string): object {
   };
 }
 
-async function commit(config: object, dataFlow?: object): Promise<string> {
+const write = (file: string, kind: string, spec: object): Promise<void> =>
+  writeFile(
+    join(stage.repository.work, file),
+    stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name: "queue" }, spec }),
+  );
+
+const useGate = (dataFlow: object | false): Promise<void> =>
+  commitPolicy({ stage, api }, "Change the policy", () =>
+    write("policies/queue.yaml", "RolloutPolicy", { waves: [{ name: "all", upTo: "100%" }], healthWait: "1s", dataFlow }),
+  );
+
+async function commit(config: object): Promise<string> {
   const sha = await stage.repository.commit("Change the pipeline", async (work) => {
-    const metadata = { name: "queue" };
-    const write = (file: string, kind: string, spec: object): Promise<void> =>
-      writeFile(join(work, file), stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata, spec }));
     await write("blueprints/queue.yaml", "Blueprint", { config });
-    await write("policies/queue.yaml", "RolloutPolicy", {
-      waves: [{ name: "all", upTo: "100%" }],
-      healthWait: "1s",
-      dataFlow,
-    });
     const fleet = { selector: {}, blueprint: "queue", rolloutPolicy: "queue" };
     await editYaml(join(work, "fleets", "demo.yaml"), ["spec"], fleet);
   });
@@ -127,6 +131,7 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
   it(
     "is renamed in two steps under traffic, with the gate or during an outage, and every record arrives",
     async () => {
+      await useGate(false);
       await commit(configOf("otlphttp"));
       await pollApi(
         "the first configuration",
@@ -141,13 +146,14 @@ describe.skipIf(skipPeers() !== undefined)("an exporter with a queue on disk", (
         return current != null && arrived.size > 10_000;
       };
       await pollApi("the host has a baseline", isReported, WAIT_MS);
-      const gate = { window: "15s" };
-      const held = await until(await commit(configOf("otlp_http"), gate), "paused");
+      await useGate({ window: "15s" });
+      const held = await until(await commit(configOf("otlp_http")), "paused");
       expect(await api.targets("demo", held.n)).toMatchObject([{ phase: "pending" }]);
-      await until(await commit(configOf("otlp_http", "otlphttp"), gate), "succeeded");
-      const { n } = await until(await commit(configOf("otlp_http"), gate), "succeeded");
+      await until(await commit(configOf("otlp_http", "otlphttp")), "succeeded");
+      const { n } = await until(await commit(configOf("otlp_http")), "succeeded");
       expect((await api.rollout("demo", n)).queueLoss).toBeUndefined();
 
+      await useGate(false);
       isDown = true;
       await until(await commit(configOf("otlp_http/b", "otlp_http")), "succeeded");
       const removal = await commit(configOf("otlp_http/b"));

@@ -214,8 +214,11 @@ describe.concurrent("a Deployment", () => {
 test.concurrent("DaemonSets are updated zone by zone, and a pod without a zone has an empty one", async (context) => {
   const zones = { "zoned-a": NODE.zone, "zoned-b": "zone-b", "zoned-c": "" };
   const fleet = new Release(world, context, "zoned");
-  const selector = { "Fleet.selector.matchLabels": { role: "zoned" } };
-  await fleet.commit(selector);
+  const base = {
+    "Fleet.selector.matchLabels": { role: "zoned" },
+    RolloutPolicy: { maxConcurrent: 3, healthWait: "5s", failureDomain: "cloud.availability_zone" },
+  };
+  await fleet.commit(base);
   // The one node stands for three: a pod keeps the zone that its node had when it was scheduled.
   for (const [name, zone] of Object.entries(zones)) {
     await kubectl(`label --overwrite node ${NODE.name} topology.kubernetes.io/zone${zone === "" ? "-" : `=${zone}`}`);
@@ -228,11 +231,7 @@ test.concurrent("DaemonSets are updated zone by zone, and a pod without a zone h
       attributes: { "k8s.node.name": NODE.name, "cloud.availability_zone": zone },
     });
   }
-  const progress = await fleet.startRollout({
-    ...selector,
-    ...withMark("by-zone"),
-    RolloutPolicy: { maxConcurrent: 3, healthWait: "5s", failureDomain: "cloud.availability_zone" },
-  });
+  const progress = await fleet.startRollout({ ...base, ...withMark("by-zone") });
   const rollout = await progress(({ inFlight }) => inFlight > 1);
   context.expect(rollout).toMatchObject({ state: "succeeded", counts: { succeeded: 3 } });
 });

@@ -9,15 +9,16 @@ import { chooseRelease, type Chosen } from "../../domain/first-install/choose-re
 import { archiveOf, goalOf, whyWait, type Archive, type Goal } from "../../domain/first-install/goal.ts";
 import { distributionOf, matchUpdaters, type Match } from "../../domain/first-install/match.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
-import { fleets, policyOf, type Snapshot } from "../../domain/gitops/snapshot.ts";
+import { fleets, type Snapshot } from "../../domain/gitops/snapshot.ts";
 import { NOTHING_MEASURED } from "../../domain/rollout/plan/estimate-host.ts";
 import { frozenAt } from "../../domain/rollout/freeze.ts";
-import { freezePolicy } from "../../domain/rollout/policy.ts";
+import { policyInForce } from "../../domain/risks/kept-policies.ts";
 import { frozenGate, evaluateWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { artifactById, artifactReadiness } from "../../store/artifact/artifacts.ts";
 import { readChoices } from "../../store/fleet/choices.ts";
 import type { Db } from "../../store/database.ts";
 import { readFleetFacts, type FleetRows, type NewHost } from "../../store/agent/first-installs.ts";
+import { readKeptPolicies } from "../../store/gitops/kept-policies.ts";
 import { readFreezes } from "../../store/freeze/freezes.ts";
 import { packagesHashOf } from "../../store/offer/offers.ts";
 
@@ -76,6 +77,7 @@ async function readFleetGoals(
   const choices = await readChoices(db);
   const facts = await readFleetFacts(db, [...names]);
   const freezes = await readFreezes(db, now, [...names]);
+  const kept = await readKeptPolicies(db, snapshot.commit);
   const goals = new Map<string, FleetGoal>();
   for (const fleet of fleets(snapshot).filter(({ name }) => names.has(name))) {
     const rows = facts.get(fleet.name) ?? NEVER_PLANNED;
@@ -89,11 +91,10 @@ async function readFleetGoals(
       isFollower: fleet.spec.follows !== undefined,
       isCompared: rows.seenCommit === snapshot.commit && rows.seenChoice === (choice?.id ?? null),
     });
-    const { name, spec } = policyOf(snapshot, fleet);
     const frozen = frozenAt(freezes, fleet.name, now.getTime());
     const window = frozen
       ? frozenGate(frozen)
-      : evaluateWindow(freezePolicy(name, spec), NOTHING_MEASURED, now.getTime());
+      : evaluateWindow(policyInForce(snapshot, fleet, kept), NOTHING_MEASURED, now.getTime());
     goals.set(fleet.name, { chosen, window });
   }
   return goals;

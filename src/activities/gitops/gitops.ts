@@ -28,12 +28,13 @@ import {
   saveSnapshot,
   recordRules,
 } from "../../store/gitops/gitops.ts";
+import { saveKeptPolicies } from "../../store/gitops/kept-policies.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
 import { readAppliedWithheld } from "../../store/gitops/withheld.ts";
 import { applyTeams, rulesKeyOf } from "./apply-teams.ts";
 import { reportWithheld } from "./report-withheld.ts";
 import { dropDisallowed } from "./drop-choices.ts";
-import { reportWeakenedGates } from "./revision-risks.ts";
+import { findKeptPolicies, reportWeakenedGates } from "./revision-risks.ts";
 import { flowsOfFiles } from "../../domain/gitops/known-secrets.ts";
 import { passStops, prepareStops, passWithheldStops } from "./pass-stops.ts";
 import { firstOf, readContents, recordAncestors, type HistoryDeps, validateFiles } from "./read-history.ts";
@@ -193,12 +194,20 @@ async function applyRevision(deps: GitopsDeps, { commit, generation }: RevisionR
     const whole = isAgain ? joinChanges(await readAppliedChange(tx), change) : change;
     const at = now();
     const weakened = await reportWeakenedGates(tx, { objects: present }, { commit, author, generation, objects }, at);
+    const kept = await findKeptPolicies(
+      tx,
+      { commit: before.appliedCommit, objects: present },
+      { commit, objects },
+      at,
+    );
     const withheld = validated.withheld ?? [];
     const earlier = await readAppliedWithheld(tx);
     const violations = await reportWithheld(tx, earlier, { commit, generation, withheld }, at);
     await passStops(tx, stops);
     await passWithheldStops(tx, stops, { before: { objects: present }, after: { objects }, withheld, earlier });
-    await saveSnapshot(tx, { commit, generation: generation + 1, author, subject, objects }, whole, at);
+    const snapshot = { commit, generation: generation + 1, author, subject, objects };
+    await saveSnapshot(tx, snapshot, whole, at);
+    await saveKeptPolicies(tx, snapshot, kept, at);
     await recordSync(tx, before, { kind: "applied", commit }, at);
     const dropped = await dropDisallowed(tx, { objects: present }, { commit, objects }, at);
     await appendAudits(tx, [auditOf(commit, before.appliedCommit, change), ...violations, ...weakened, ...dropped], at);

@@ -1,10 +1,12 @@
-/** Finds a revision's risks for the preview, and reports its weakened gates when it is applied. */
+/** Finds a revision's risks and the policies that its fleets keep, and reports its weakened gates when it is applied. */
 import type { Objects } from "../../domain/gitops/snapshot.ts";
 import type { PlanRisks } from "../../domain/api-schemas/plan.ts";
 import { findRisks, mayHaveRisks } from "../../domain/risks/find-risks.ts";
+import { keepPolicies, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
 import type { AuditEntry } from "../../store/auth/audit.ts";
 import type { Db } from "../../store/database.ts";
 import { readPlanAgents, type PlanAgent } from "../../store/fleet/desired-state.ts";
+import { readKeptPolicies } from "../../store/gitops/kept-policies.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
 import { readFormerFleets } from "../../store/plan/former-fleets.ts";
 
@@ -19,6 +21,22 @@ export async function readRisks(
   if (!mayHaveRisks(before, after)) return { moves: [], gates: [] };
   const agents = known ?? (await readPlanAgents(db));
   return findRisks({ before, after, agents, ...(await readFormerFleets(db, before)), nowMs: now.getTime() });
+}
+
+type Revision = Objects & { commit: string | null };
+
+/** The policies that fleets keep once `after` replaces `before`, which is applied. */
+export async function findKeptPolicies(
+  db: Db,
+  before: Revision,
+  after: Revision,
+  now: Date,
+  known?: readonly PlanAgent[],
+): Promise<KeptPolicies> {
+  const kept = await readKeptPolicies(db, before.commit);
+  if (kept.size === 0 && !mayHaveRisks(before, after)) return kept;
+  const agents = known ?? (await readPlanAgents(db));
+  return keepPolicies({ before, kept, after, commit: after.commit, agents, nowMs: now.getTime() });
 }
 
 const MAX_NOTIFIED = 20;

@@ -31,6 +31,8 @@ import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { isReplaced } from "../../store/gitops/replace-snapshot.ts";
 import { readRenamed } from "./plan-recreated.ts";
+import { dropKeptPolicies } from "./drop-kept-policies.ts";
+import { readKeptPolicies } from "../../store/gitops/kept-policies.ts";
 import { notifyNamesakes } from "./plan-namesakes.ts";
 
 /** Planning itself starts no workflow and never waits. */
@@ -69,10 +71,11 @@ export async function planAll(
   const fleets = new Set(fleetsOf(snapshot).map(({ name }) => name));
   const isInScope = (fleet: string): boolean => scope?.fleets.has(fleet) ?? true;
   const choices = await readChoices(pool);
+  const kept = await readKeptPolicies(pool, snapshot.commit);
   const work: FleetWork[] = [];
   const configs: Configs = new Map();
   await isolation.run([...fleets].filter(isInScope), String, async (names) => {
-    const rendered = await renderAll(snapshot, choices, agents, assigned, beat, new Set(names));
+    const rendered = await renderAll(snapshot, choices, agents, assigned, beat, new Set(names), kept);
     await putConfigs(pool, rendered.configs);
     await noteMissing(rendered.work, (pairings) => readMissing(pool, pairings));
     work.push(...rendered.work);
@@ -95,18 +98,12 @@ export async function planAll(
     explainLoss,
     report,
     isolation,
+    finished: new Set<string>(),
   };
   await releaseHosts(deps, opened, context);
-  // A renamed fleet must take over its state before the new fleet of its former name drops that state.
-  for (const isReused of [false, true]) {
-    for (const [name, heir] of renamed)
-      if (isolation.hasFailed(heir))
-        await isolation.fail(name, `fleet ${heir}, which had this name, must be planned first`);
-    const isDue = ({ fleet: { name } }: FleetWork): boolean =>
-      renamed.has(name) === isReused && !isolation.hasFailed(name);
-    await planChunks(deps, chunksOf(work.filter(isDue)), context, beat);
-  }
+  await planInOrder(deps, work, context, beat);
   await isolation.recover(isInScope);
+  await dropKeptPolicies(deps, snapshot, context.finished);
   await unassign(deps, context);
   await notifyNamesakes(deps, snapshot, agents, assigned);
   return report;
@@ -118,7 +115,27 @@ type PlanContext = Omit<InputContext, "now" | "drops"> & {
   explainLoss: ExplainLoss;
   report: PlanReport;
   isolation: Isolation;
+  /** Collects the fleets that have a kept policy, but no unfinished change. */
+  finished: Set<string>;
 };
+
+/** A renamed fleet must take over its state before the new fleet of its former name drops that state. */
+async function planInOrder(
+  deps: PlanDeps,
+  work: readonly FleetWork[],
+  context: PlanContext,
+  beat: () => void,
+): Promise<void> {
+  const { renamed, isolation } = context;
+  for (const isReused of [false, true]) {
+    for (const [name, heir] of renamed)
+      if (isolation.hasFailed(heir))
+        await isolation.fail(name, `fleet ${heir}, which had this name, must be planned first`);
+    const isDue = ({ fleet: { name } }: FleetWork): boolean =>
+      renamed.has(name) === isReused && !isolation.hasFailed(name);
+    await planChunks(deps, chunksOf(work.filter(isDue)), context, beat);
+  }
+}
 
 async function unassign({ pool, now }: PlanDeps, context: PlanContext): Promise<void> {
   const rows = [...context.assigned].flatMap(([host, { fleet, reason }]) =>
@@ -183,9 +200,9 @@ async function planChunks(
 async function planChunk(
   { pool, now }: PlanDeps,
   works: readonly FleetWork[],
-  { report, assigned, ...context }: PlanContext,
+  { report, assigned, finished, ...context }: PlanContext,
 ): Promise<void> {
-  const { created, superseded } = await transaction(pool, async (tx) => {
+  const { created, superseded, idle } = await transaction(pool, async (tx) => {
     await tunePlanning(tx);
     await lockReleases(
       tx,
@@ -207,11 +224,15 @@ async function planChunk(
     const drops = await readOpenDrops(tx);
     const inputs = await readFleetInputs(tx, rows, current, { ...context, drops, now: at });
     const planned = inputs.map((input): PlannedFleet => ({ ...input, decided: planFleet(input.plan) }));
-    return writePlans(tx, planned, { ...context, assigned, now: at });
+    return { ...(await writePlans(tx, planned, { ...context, assigned, now: at })), idle: planned.filter(isIdle) };
   });
+  for (const { work } of idle) if (work.policy.kept !== undefined) finished.add(work.fleet.name);
   report.created.push(...created);
   report.superseded.push(...superseded);
 }
+
+const isIdle = ({ active, decided }: PlannedFleet): boolean =>
+  decided.stage === "good" && active === null && decided.action.do !== "create";
 
 /** A commit brings its stops with it. A plan of an earlier commit would use them up on the wrong change. */
 const toPlanned = ({ fleet, choice }: FleetWork, row: FleetRow | undefined) => ({

@@ -20,6 +20,7 @@ import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { leadersOf, upstreamOf } from "../../domain/promotion/follows.ts";
 import type { PreviewedFleet } from "../../domain/diagnostics/previewed-fleet.ts";
 import type { PlanRisks } from "../../domain/api-schemas/plan.ts";
+import type { KeptPolicies } from "../../domain/risks/kept-policies.ts";
 import { previewFleet, type PreviewInput } from "../../domain/rollout/plan/preview.ts";
 import { buildKey, pairingKey, readComponentNames, type Pairing } from "../../store/agent/agent-components.ts";
 import { readChoices, readOpenDrops } from "../../store/fleet/choices.ts";
@@ -34,7 +35,7 @@ import { readFleetRows } from "../../store/plan/plan-read.ts";
 import { readPlanAgents, type PlanAgent } from "../../store/fleet/desired-state.ts";
 import { keepVisible } from "../gitops/apply-teams.ts";
 import { findDrops } from "../gitops/drop-choices.ts";
-import { readRisks } from "../gitops/revision-risks.ts";
+import { findKeptPolicies, readRisks } from "../gitops/revision-risks.ts";
 import { createProvenSnapshots, readFleetInputs, type FleetInput } from "./plan-input.ts";
 import { noteMissing, renderAll } from "./plan-render.ts";
 import { addChanges } from "./preview-changes.ts";
@@ -101,6 +102,7 @@ async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise
   const hostNames = new Map(agents.map(({ uid, hostName }) => [uid, hostName]));
   const { drops, marks } = await findDrops(tx, applied, snapshot);
   const risks = await readRisks(tx, applied, snapshot, now, all);
+  const kept = await findKeptPolicies(tx, applied, revision, now, all);
   const stops = await readReleasedStops(tx, { before: applied, after: snapshot, withheld: revision.withheld ?? [] });
   const isShown = ({ fleet }: { fleet: string | null }): boolean => isWithin(visible, fleet);
   const orphans = await orphanedRollouts(
@@ -113,7 +115,7 @@ async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise
     agents: agents.length,
     unassigned: agents.filter(({ uid }) => assigned.get(uid)?.fleet === null).length,
     hostNames,
-    fleets: await previewFleets(tx, revision, { applied, snapshot, agents, assigned, marks, stops }, now),
+    fleets: await previewFleets(tx, revision, { applied, snapshot, agents, assigned, marks, stops, kept }, now),
     cancelled: orphans.filter(isShown),
     dropped: drops.map(({ choice, because }) => ({ ...choice, because })).filter(isShown),
     ...(visible !== null && {
@@ -134,17 +136,26 @@ type Hosts = Pick<Awaited<ReturnType<typeof findDrops>>, "marks"> & {
   assigned: Map<string, Assignment>;
   /** The stops that applying the revision passes to fleets. */
   stops: FleetStop[];
+  kept: KeptPolicies;
 };
 
 async function previewFleets(
   tx: Db,
   { commit, objects, diff = false, measured = [], visible = null }: PreviewRevision,
-  { applied, snapshot, agents, assigned, marks, stops }: Hosts,
+  { applied, snapshot, agents, assigned, marks, stops, kept }: Hosts,
   now: Date,
 ): Promise<PreviewedFleet[]> {
   const names = fleetsOf(snapshot).map(({ name }) => name);
   const shown = new Set(names.filter((name) => isWithin(visible, name)));
-  const { work, configs } = await renderAll(snapshot, await readChoices(tx), agents, assigned, () => undefined, shown);
+  const { work, configs } = await renderAll(
+    snapshot,
+    await readChoices(tx),
+    agents,
+    assigned,
+    () => undefined,
+    shown,
+    kept,
+  );
   await noteMissing(work, (pairings) => missingIn(tx, pairings, configs));
   const planned = { commit: commit ?? UNCOMMITTED, head: snapshot };
   const proven = createProvenSnapshots();

@@ -5,9 +5,10 @@ import { identifier, type Assignment } from "../../domain/fleet/assign.ts";
 import { desiredVersion, type DesiredVersion } from "../../domain/fleet/desired-version.ts";
 import { labelOf, matches } from "../../domain/fleet/selector.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
-import { fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts";
+import { fleets, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { WantedState } from "../../domain/rollout/plan/plan.ts";
-import { freezePolicy, type FrozenPolicy } from "../../domain/rollout/policy.ts";
+import { policyInForce, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
+import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import { pairingKey, type Pairing } from "../../store/agent/agent-components.ts";
 import { withConfiguration } from "../../store/data-flow/forecasts.ts";
 import { renderInto, type Configs } from "../../store/plan/baseline-states.ts";
@@ -47,16 +48,16 @@ export async function renderAll(
   assigned: ReadonlyMap<string, Assignment>,
   beat: () => void,
   only?: ReadonlySet<string>,
+  kept: KeptPolicies = new Map(),
 ): Promise<{ work: FleetWork[]; configs: Configs }> {
   const identify = identifier(snapshot, agents);
   const work = new Map(
     fleets(snapshot)
       .filter(({ name }) => only?.has(name) ?? true)
       .map((fleet): [string, FleetWork] => {
-        const { name, spec } = policyOf(snapshot, fleet);
         const choice = chosenIn(fleet, choices.get(fleet.name));
         const wants = desiredVersion(fleet, choice ?? undefined);
-        const policy = freezePolicy(name, spec);
+        const policy = policyInForce(snapshot, fleet, kept);
         if (policy.dataFlow) policy.dataFlow = withConfiguration(policy.dataFlow, snapshot.objects, fleet.name);
         return [fleet.name, { fleet, policy, hosts: [], wants, choice }];
       }),

@@ -37,6 +37,7 @@ import { readServerWait } from "../../store/views/server-wait.ts";
 import { findStalled, showStall } from "./show-stall.ts";
 import { workflowIdOf } from "../../temporal/messages.ts";
 import { showAnalysis } from "./show-analysis.ts";
+import { keptText } from "../../domain/risks/kept-policies.ts";
 import { showFreezes } from "./show-freezes.ts";
 import { showUnresolved } from "./show-unresolved.ts";
 import { showWindowTimes } from "./show-window.ts";
@@ -183,6 +184,7 @@ async function readDetail(
   return {
     ...(await showSummary(it, { pool, temporalLinks, now }, await readServerWait(pool))),
     policy: it.policy.name,
+    ...(it.policy.kept !== undefined && it.kind === "change" && { keptGates: keptText(it.policy.kept) }),
     healthWaitMs: it.policy.healthWaitMs,
     onThreshold: it.policy.onThreshold,
     ...(it.finishedAt === null &&

@@ -79,6 +79,7 @@ const stateFields = (it: Detail, isFull: boolean): Field[] => [
   ...impactFields(it),
   ["Paused", isFull ? pauseLines(it) : otherPauses(it)],
   ["Promoted", promotedText(it)],
+  ["Kept gates", it.finishedAt === null || isFull ? it.keptGates : null],
   ["Frozen", it.freezes.flatMap((one) => [freezeLine(one), `To lift the freeze, ${one.lift}`])],
   [it.finishedAt === null ? "Ending" : "Ended", it.ending && it.endedBy && `${it.ending} ${byText(it.endedBy)}`],
   ["Window", it.windowSkip ? `skipped ${byText(it.windowSkip)}` : it.window && windowText(it.window)],

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { editYaml } from "../stage/repository.ts";
 import { startHost } from "../stage/stage.ts";
+import { commitPolicy } from "./commit-policy.ts";
 import { collectorsOf } from "./host-facts.ts";
 import {
   everybodyRuns,
@@ -56,14 +57,13 @@ export async function chooseVersion(tour: Tour, n: number): Promise<void> {
 
 /** Allows two versions. All hosts already run the default. */
 async function allowChoice({ facts, api, stage, ...tour }: Tour, rollouts: number): Promise<void> {
-  const commit = await stage.repository.commit(
-    "Allow choosing the version, and skip offline hosts quickly",
-    async (work) => {
-      await editYaml(join(work, FLEET_FILE), ["spec", "version"], { ...FRAME, allowDowngrade: true });
-      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "offline"], { action: "skip", after: "2s" });
-      // This chapter shows catch-up, so the rollout's pace does not matter.
-      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], "100%");
-    },
+  await commitPolicy({ stage, api }, "Skip offline hosts quickly", async (work) => {
+    await editYaml(join(work, "policies/at-once.yaml"), ["spec", "offline"], { action: "skip", after: "2s" });
+    // This chapter shows catch-up, so the rollout's pace does not matter.
+    await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], "100%");
+  });
+  const commit = await stage.repository.commit("Allow choosing the version", (work) =>
+    editYaml(join(work, FLEET_FILE), ["spec", "version"], { ...FRAME, allowDowngrade: true }),
   );
   await facts.until("the commit is applied, and all hosts already run its default version", async () => {
     const fleet = await api.fleet(FLEET);

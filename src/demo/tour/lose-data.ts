@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { z } from "zod";
 import type { agentFlow, fleetFlow } from "../../domain/api-schemas/data-flow.ts";
 import { editYaml } from "../stage/repository.ts";
+import { commitPolicy } from "./commit-policy.ts";
 import { describeRollout, FLEET, FLEET_FILE, rolloutCount, type Tour } from "./parts.ts";
 
 /** `n` is the number of the rollout that this chapter starts. The repository is restored afterwards. */
@@ -16,6 +17,7 @@ export async function loseData(tour: Tour, n: number): Promise<void> {
       ({ name, hosts }) => name === "audit" && hosts === stage.hosts.length + stage.simulated,
     );
   });
+  await usePolicy(tour, "demo");
   await stage.repository.commit("Filter noisy metrics", addFilter);
   await facts.until("the threshold paused the rollout", async () => (await api.rollout(FLEET, n)).holds.threshold, {
     seen: () => describeRollout(tour, n),
@@ -39,7 +41,13 @@ export async function loseData(tour: Tour, n: number): Promise<void> {
   await stage.repository.revert(1);
   await finishSuperseded(tour, n);
   await facts.check("reverting the commit needs no rollout", () => rolloutCount(tour, n));
+  await usePolicy(tour, "at-once");
 }
+
+const usePolicy = (tour: Tour, name: string): Promise<void> =>
+  commitPolicy(tour, `Use the policy ${name}`, (work) =>
+    editYaml(join(work, FLEET_FILE), ["spec", "rolloutPolicy"], name),
+  );
 
 const finishSuperseded = ({ facts, api }: Tour, n: number): Promise<unknown> =>
   facts.until(`rollout ${FLEET}/${n} is superseded`, async () => (await api.rollout(FLEET, n)).state === "superseded");
@@ -52,7 +60,6 @@ export async function addFilter(work: string): Promise<void> {
     ["spec", "config", "service", "pipelines", "metrics", "processors"],
     ["filter", "resource", "batch"],
   );
-  await editYaml(join(work, FLEET_FILE), ["spec", "rolloutPolicy"], "demo");
 }
 
 async function areDelivering({ api, stage }: Tour): Promise<boolean> {

@@ -10,6 +10,7 @@ import { FIRST_VERSION } from "../stage/real-host.ts";
 import type { Stage } from "../stage/stage.ts";
 import { createTourApi, type TourApi } from "./api.ts";
 import { chooseVersion } from "./choose-version.ts";
+import { commitPolicy } from "./commit-policy.ts";
 import { createFacts } from "./facts.ts";
 import { hostComplaints } from "./host-facts.ts";
 import { killDepot, killServer, restartDepot } from "./kills.ts";
@@ -227,13 +228,13 @@ async function revertUnblocks(tour: Tour): Promise<void> {
 async function rollbackInTheMiddle(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
   facts.chapter("0.161.0 rolls out in one wave and is rolled back midway");
-  await stage.repository.commit("Back to 0.161.0, all at once", async (work) => {
+  await commitPolicy(tour, "Update in one wave", async (work) => {
     await editYaml(join(work, FLEET_FILE), ["spec", "rolloutPolicy"], "at-once");
     // About twelve rounds for any number of hosts, so that the rollback comes long before the end.
     const atOnce = Math.max(1, Math.round((stage.simulated + stage.hosts.length) / 12));
     await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], atOnce);
-    await setVersion(work, "0.161.0");
   });
+  await stage.repository.commit("Back to 0.161.0", (work) => setVersion(work, "0.161.0"));
   await facts.until(
     "some hosts are updated, but not all",
     async () => {

@@ -232,6 +232,10 @@ export const rolloutDetail = rolloutSummary.extend({
     .describe(
       "What an approver must know besides `delivery`, including `warnings`. Present while a wave waits for approval.",
     ),
+  keptGates: z
+    .string()
+    .exactOptional()
+    .describe("Why the rollout is stricter than its policy in Git: a commit weakened that together with a change."),
   window: windowShown,
   windowSkip: hold
     .exactOptional()

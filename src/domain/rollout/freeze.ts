@@ -9,6 +9,8 @@ export type Freeze = {
   /** The operator who set the freeze. Null for a policy's freeze period. */
   by: string | null;
   policy: string | null;
+  /** Git no longer has the period, but the commit that removed it also changed the fleet. */
+  isKept?: boolean;
   startsMs: number;
   /** Null if the freeze lasts until an operator lifts it. */
   endsMs: number | null;
@@ -48,7 +50,8 @@ export function freezeText({ fleet, by, policy, endsMs, reason }: Omit<Freeze, "
 export const frozenText = ({ freezes }: Pick<Frozen, "freezes">): string => freezes.map(freezeText).join("; ");
 
 /** What an operator must do to end this freeze. */
-export function liftText({ fleet, policy }: Pick<Freeze, "fleet" | "policy">): string {
+export function liftText({ fleet, policy, isKept }: Pick<Freeze, "fleet" | "policy" | "isKept">): string {
+  if (isKept === true) return `commit any edit of RolloutPolicy ${policy ?? ""} on its own, such as a new description`;
   if (policy !== null) return `remove the period from spec.freezes of RolloutPolicy ${policy} in Git`;
   return `run myrctl unfreeze${fleet === null ? "" : ` --fleet ${fleet}`}`;
 }

@@ -22,8 +22,11 @@ export type FrozenWave = {
   analysis?: FrozenCheck[];
 };
 export type Window = RolloutPolicy["spec"]["maintenanceWindows"][number];
+/** `commit` weakened these fields together with a change, so they have their earlier values. It is null in a preview of files. */
+export type KeptGates = { commit: string | null; gates: string[] };
 export type FrozenPolicy = {
   name: string;
+  kept?: KeptGates;
   waves: FrozenWave[];
   maxConcurrent: Share;
   /** A label key. All hosts in flight at one time have the same value for it. */
@@ -87,7 +90,7 @@ export function freezePolicy(name: string, spec: RolloutPolicy["spec"]): FrozenP
 /**
  * A revert is as fast as a rollback: one wave, no approval, no window, and an operator decides after too many failures.
  */
-export const revertPolicy = ({ dataFlow: _unchecked, ...policy }: FrozenPolicy): FrozenPolicy => ({
+export const revertPolicy = ({ dataFlow: _unchecked, kept: _skipped, ...policy }: FrozenPolicy): FrozenPolicy => ({
   ...policy,
   waves: [restWave([])],
   windows: [],

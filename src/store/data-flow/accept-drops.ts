@@ -1,5 +1,4 @@
 /** How an intended drop gets into a rollout's frozen policy: Git declares it, or `resume` accepts it. */
-import { findObject } from "../../domain/gitops/snapshot.ts";
 import { pendingRemovals } from "../../domain/data-flow/gate/carriers.ts";
 import type { FlowState } from "../../domain/data-flow/gate/flow-check.ts";
 import {
@@ -13,7 +12,8 @@ import { declaredForecasts, hasForecast, withCanary } from "../../domain/data-fl
 import { strandAllowances } from "../../domain/data-flow/gate/stranded-queues.ts";
 import { asksToConfirm, isForLoss } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
-import { readCommit, readSnapshot } from "../gitops/gitops.ts";
+import { readCommit } from "../gitops/gitops.ts";
+import { readCurrentSpec } from "../gitops/kept-policies.ts";
 import { gateOf } from "../../domain/gitops/kinds/data-flow.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_ATTEMPT } from "../rollout/counts.ts";
@@ -109,9 +109,8 @@ async function readSupersededAllowances(db: Db, { fleet, n }: RolloutRow): Promi
  */
 export async function refreshFlowPolicy(tx: Db, row: RolloutRow): Promise<void> {
   if (row.policy.dataFlow === undefined) return;
-  const snapshot = await readSnapshot(tx);
-  const found = snapshot && findObject(snapshot, "RolloutPolicy", row.policy.name);
-  const spec = found && gateOf(found.spec);
+  const found = await readCurrentSpec(tx, row.fleet, row.policy.name);
+  const spec = found && gateOf(found);
   if (spec === undefined) return;
   const policy = freezeFlowPolicy(spec);
   // A forecast must be for the rollout's own commit, whatever Git has now.

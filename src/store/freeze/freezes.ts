@@ -4,7 +4,7 @@ import type { Db } from "../database.ts";
 
 const LOCK = 7_319_047;
 
-export const FREEZE_COLUMNS = `id, fleet, reason, set_by as by, policy,
+export const FREEZE_COLUMNS = `id, fleet, reason, set_by as by, policy, is_kept as "isKept",
   (extract(epoch from starts_at) * 1000)::float8 as "startsMs", (extract(epoch from ends_at) * 1000)::float8 as "endsMs"`;
 
 /** Active and scheduled freezes, earliest first. With `fleets`: only the freezes that apply to them. */

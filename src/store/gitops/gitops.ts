@@ -8,7 +8,6 @@ import { afterSync, type SyncEvent, type SyncState } from "../../domain/gitops/s
 import type { Withheld } from "../../domain/teams/violation.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { savePolicyFreezes } from "../freeze/policy-freezes.ts";
 import { maskIssue } from "../../domain/gitops/mask-issues.ts";
 
 type SnapshotRow = { commit: string; generation: bigint; author: string; subject: string; objects: GitObject[] };
@@ -178,7 +177,6 @@ export async function saveSnapshot(tx: Db, snapshot: Snapshot, change: Change, a
       jsonb(change),
     ],
   );
-  await savePolicyFreezes(tx, snapshot, at);
 }
 
 export type AppliedCommit = {

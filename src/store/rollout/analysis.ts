@@ -1,9 +1,8 @@
 /** The analysis checks of waves. Write them with the rollout's row locked. */
-import { findObject } from "../../domain/gitops/snapshot.ts";
 import { checksOfWave, freezeCheck } from "../../domain/rollout/analysis/checks.ts";
 import { isHolding, overrideChecks, startCheck, type StartedCheck } from "../../domain/rollout/analysis/progress.ts";
 import type { Db } from "../database.ts";
-import { readSnapshot } from "../gitops/gitops.ts";
+import { readCurrentSpec } from "../gitops/kept-policies.ts";
 import { jsonb } from "../jsonb.ts";
 import { readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 import type { RolloutName } from "./rollout-name.ts";
@@ -31,8 +30,7 @@ export async function overrideHoldingChecks(tx: Db, name: RolloutName): Promise<
  */
 export async function refreshChecks(tx: Db, { fleet, n, policy }: RolloutRow): Promise<void> {
   if (policy.waves.every(({ analysis }) => analysis === undefined)) return;
-  const snapshot = await readSnapshot(tx);
-  const spec = snapshot && findObject(snapshot, "RolloutPolicy", policy.name)?.spec;
+  const spec = await readCurrentSpec(tx, fleet, policy.name);
   const waves = policy.waves.map(({ analysis, ...wave }) => {
     const written = spec?.waves.find(({ name }) => name === wave.name)?.analysis?.map(freezeCheck);
     return { ...wave, analysis: analysis?.map((check) => written?.find(({ name }) => name === check.name) ?? check) };

@@ -1,12 +1,14 @@
 /**
  * A rollout keeps the policy that it was planned with, except for its maintenance windows. Windows define when hosts
- * may be disturbed, not what a change must prove. So, like freezes, they follow Git whether it widens or narrows them.
+ * may be disturbed, not what a change must prove. So, like freezes, they follow the policy in force, wider or narrower.
  */
-import { findObject, policyOf } from "../../domain/gitops/snapshot.ts";
-import { freezePolicy, type FrozenPolicy } from "../../domain/rollout/policy.ts";
+import { findObject } from "../../domain/gitops/snapshot.ts";
+import { policyInForce } from "../../domain/risks/kept-policies.ts";
+import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { readSnapshot } from "../gitops/gitops.ts";
+import { readKeptPolicies } from "../gitops/kept-policies.ts";
 import { jsonb } from "../jsonb.ts";
 import { changeRollout } from "./rollout-state.ts";
 import type { RolloutName } from "./rollout-name.ts";
@@ -50,6 +52,6 @@ export async function resetWindows(tx: Db, { fleet, n }: RolloutName, now: Date)
   const snapshot = await readSnapshot(tx);
   const object = snapshot && findObject(snapshot, "Fleet", fleet);
   if (n === 0 || snapshot === undefined || object === undefined) return;
-  const { name, spec } = policyOf(snapshot, object);
-  await followWindows(tx, [{ fleet, policy: freezePolicy(name, spec) }], now);
+  const policy = policyInForce(snapshot, object, await readKeptPolicies(tx, snapshot.commit));
+  await followWindows(tx, [{ fleet, policy }], now);
 }

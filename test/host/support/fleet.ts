@@ -68,12 +68,24 @@ export function filesOf(name: string, { version, config, blueprint, policy, flee
   };
 }
 
+/** Declarations are left out, because they belong in the commit of their change. */
+const gatesOf = ({ policy = {} }: Desired): string =>
+  JSON.stringify(policy, (key, value: unknown) => (key === "expected" ? undefined : value));
+
 /** Returns a handle for the fleet. The fleet is created by its first `commit`. */
 export function openFleet(name: string): Fleet {
   let desired: Desired = { config: collectorConfig() };
+  let committed: Record<string, string> | undefined;
   const commit: Fleet["commit"] = async (change) => {
+    const before = gatesOf(desired);
     desired = { ...desired, ...change };
-    await commitFiles(`Change ${name}`, filesOf(name, desired));
+    const [files, policy] = [filesOf(name, desired), `policies/${name}.yaml`];
+    const edited = Object.keys(files).filter((path) => committed !== undefined && committed[path] !== files[path]);
+    // A change that arrived with its policy would meet the old one too.
+    if (before !== gatesOf(desired) && edited.length > 1)
+      await commitFiles(`Change the policy of ${name}`, { [policy]: files[policy] ?? "" });
+    await commitFiles(`Change ${name}`, files);
+    committed = files;
   };
   const newest = async (): Promise<number> =>
     Math.max(0, ...(await api<z.output<typeof rolloutPage>>(`/rollouts?fleet=${name}`)).items.map(({ n }) => n));

@@ -255,6 +255,40 @@ test("a policy's freeze period stops a running rollout, and only a commit ends i
   await world.state(1, "succeeded");
 });
 
+test("a commit that removes a freeze and an approval still meets both, and an edit of only the policy lifts that freeze", async () => {
+  const waves = [{ name: "all", upTo: "100%", approval: "two_person" }];
+  const freezes = [{ start: "2020-01-01", end: "2099-01-01", timezone: "UTC", reason: "holidays" }];
+  const host = await addHost("h0");
+  await at.commit({ target: "0.160.0" }, { policy: { waves, freezes } });
+  await at.push(NEW);
+  expect(await myrctl("plan", "--no-forecast")).toEqual(mentioning("earlier settings", "approval", "freezes"));
+  const commit = (await at.commit(NEW)).slice(0, 7);
+  expect((await world.state(1, "waiting_window")).reason).toContain(commit);
+  const shown = rolloutDetail.parse(await get(`/rollouts/${world.fleet}/1`));
+  expect(shown).toMatchObject({ keptGates: mentioning("approval"), freezes: [{ lift: mentioning("edit", "quick") }] });
+  await at.commit(NEW, { policy: { approvalTimeout: "1d" } });
+  await world.state(1, "waiting_approval");
+  expect((await world.control("approve")).answer.state).toBe("waiting_approval");
+  expect(packagesSent(host)).toBe(0);
+  await world.controls.control(world.fleet, 1, "approve", {}, "bo", "second-approval");
+  await world.state(1, "succeeded");
+});
+
+test("the next change meets only the new policy, once the change that came with that policy has succeeded", async () => {
+  const waves = [{ name: "all", upTo: "100%", approval: "required" }];
+  const freezes = [{ start: "2098-01-01", end: "2099-01-01", timezone: "UTC", reason: "holidays" }];
+  const scheduled = async (): Promise<number> => freezeList.parse(await get("/freezes")).items.length;
+  await addHost("h0");
+  await at.commit({ target: "0.160.0" }, { policy: { waves, freezes } });
+  await at.commit(NEW);
+  await world.state(1, "waiting_approval");
+  expect(await scheduled()).toBe(1);
+  await world.control("approve");
+  await world.until("the kept freeze has ended", async () => (await scheduled()) === 0);
+  await at.commit({ target: "0.162.0" });
+  await world.state(2, "succeeded");
+});
+
 test("freezes can overlap, are idempotent, and are lifted one scope at a time", async () => {
   await at.commit({ target: "0.160.0" });
   const body = { fleet: world.fleet, reason: "incident 42" };

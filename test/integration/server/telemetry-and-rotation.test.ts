@@ -8,6 +8,7 @@ import { PATHS } from "../../../src/depot/wire.ts";
 import { writeFileWhole } from "../../../src/embedded/files.ts";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 import { createTourApi, type TourApi } from "../../../src/demo/tour/api.ts";
+import { commitPolicy } from "../../../src/demo/tour/commit-policy.ts";
 import { createFacts } from "../../../src/demo/tour/facts.ts";
 import { setVersion } from "../../../src/demo/tour/parts.ts";
 import { createWorkerMetrics } from "../../../src/telemetry/worker-metrics.ts";
@@ -190,6 +191,9 @@ test("key, depot tokens and webhook secret are rotated and no request fails", { 
   for (const { uid } of await api.collectors())
     expect(await api.get(`/api/v1/agents/${uid}/config`)).toMatchObject({ effective: { files: [{}] } });
   // This rollout succeeds only if the worker has the new depot tokens and offers are signed with the new key.
+  await commitPolicy({ stage: it, api }, "No approval", (work) =>
+    editYaml(join(work, "policies/demo.yaml"), ["spec", "waves"], undefined),
+  );
   await push("0.162.0");
   await reaches(2, "succeeded");
 });

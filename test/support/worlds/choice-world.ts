@@ -32,7 +32,7 @@ export type ChoiceWorld = {
   /** Commits and applies the test's fleet with `version` as its `spec.version`. `options.name` renames the fleet. */
   commit(version: object, options?: Options): Promise<string>;
   /** Pushes the same files to the repository that previews read, and applies nothing. */
-  push(version: object): Promise<string>;
+  push(version: object, options?: Options): Promise<string>;
   /** Runs `myrctl` with the operator's token. */
   myrctl(...argv: string[]): Promise<Said>;
   close(): Promise<void>;
@@ -66,7 +66,7 @@ export async function createChoiceWorld(): Promise<ChoiceWorld> {
     world,
     api,
     commit: (version, options) => sync(world, filesOf(world.fleet, version, options)),
-    push: (version) => repository.push("preview", filesOf(world.fleet, version)),
+    push: (version, options) => repository.push("preview", filesOf(world.fleet, version, options)),
     myrctl: (...argv) => myrctl(["--server", server, "--token-file", tokenFile, ...argv]),
     close: async () => {
       await api.close();

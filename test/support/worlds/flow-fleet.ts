@@ -13,6 +13,7 @@ import type { z } from "zod";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 import type { Stage } from "../../../src/demo/stage/stage.ts";
 import type { TourApi } from "../../../src/demo/tour/api.ts";
+import { commitPolicy } from "../../../src/demo/tour/commit-policy.ts";
 import type { agentFlow } from "../../../src/domain/api-schemas/data-flow.ts";
 import { eventually } from "../eventually.ts";
 import { buildCollector, buildPipelineCollector, buildSupervisor } from "../processes/go-peers.ts";
@@ -213,10 +214,27 @@ function configOf(change: Change, isGateway = false) {
   };
 }
 
+const write = (file: string, kind: string, spec: object, name = "flow"): Promise<void> =>
+  writeFile(
+    join(stage.repository.work, file),
+    stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }),
+  );
+
+const policyOf = (change: Change): object => ({
+  waves: change.waves ?? [{ name: "canary", selector: { matchLabels: { "host.name": CANARY } } }],
+  healthWait: "2s",
+  maxConcurrent: "100%",
+  dataFlow: change.dataFlow !== null && { window: WINDOW ?? "3s", ...change.dataFlow },
+});
+
+/** Declarations are left out, because they belong in the commit of their change. */
+const gatesOf = (change: Change): string =>
+  JSON.stringify(policyOf(change), (key, value: unknown) => (key === "expected" ? undefined : value));
+let committedGates = "";
+
 const commit = (change: Change): Promise<string> =>
   stage.repository.commit("Change the pipeline", async (work) => {
-    const write = (file: string, kind: string, spec: object, name = "flow"): Promise<void> =>
-      writeFile(join(work, file), stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }));
+    committedGates = gatesOf(change);
     await write("blueprints/flow.yaml", "Blueprint", { config: configOf(change) });
     if (change.viaGateway === true) {
       await write("blueprints/gateways.yaml", "Blueprint", { config: configOf(change, true) }, "gateways");
@@ -228,12 +246,7 @@ const commit = (change: Change): Promise<string> =>
         "gateways",
       );
     }
-    await write("policies/flow.yaml", "RolloutPolicy", {
-      waves: change.waves ?? [{ name: "canary", selector: { matchLabels: { "host.name": CANARY } } }],
-      healthWait: "2s",
-      maxConcurrent: "100%",
-      dataFlow: change.dataFlow !== null && { window: WINDOW ?? "3s", ...change.dataFlow },
-    });
+    await write("policies/flow.yaml", "RolloutPolicy", policyOf(change));
     await editYaml(join(work, "fleets", "demo.yaml"), ["spec"], {
       selector: {},
       blueprint: "flow",
@@ -260,6 +273,10 @@ const isSending = (uid: string, signal: string): Promise<unknown> =>
   );
 
 export async function start(change: Change): Promise<number> {
+  if (gatesOf(change) !== committedGates)
+    await commitPolicy({ stage, api }, "Change the policy", () =>
+      write("policies/flow.yaml", "RolloutPolicy", JSON.parse(gatesOf(change)) as object),
+    );
   const sha = await commit(change);
   await api.syncGit();
   const find = async () => (await api.rollouts()).find((it) => it.fleet === "demo" && it.n > 0 && it.commit === sha);

@@ -4,6 +4,7 @@
  */
 import type { CarrierKind } from "../../executor/executors.ts";
 import { lengthText } from "../../explain/explain-time.ts";
+import { keptText } from "../../risks/kept-policies.ts";
 import { compareVersions } from "../../updater/version.ts";
 import { describeHolds } from "../blockers.ts";
 import type { FlowPreview } from "../../data-flow/gate/preview-flow.ts";
@@ -118,6 +119,7 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
   const runs = new Map(input.plan.hosts.map(({ uid, is }) => [uid, is]));
   const moves = targets.filter(({ host, toVersion }) => toVersion !== null && toVersion !== runs.get(host)?.version);
   const down = moves.filter(isDown).length;
+  const kept = input.policy.kept === undefined || targets.length === 0 ? [] : [keptText(input.policy.kept)];
   return {
     fleet: input.plan.fleet,
     ...(isRevert && { isRevert }),
@@ -125,7 +127,7 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     policy: input.policy.name,
     outcome,
     startsRollout,
-    because: [because, ...describeWaits(input, holds, moves.length > 0)].join("; "),
+    because: [because, ...describeWaits(input, holds, moves.length > 0), ...kept].join("; "),
     targets,
     up: moves.length - down,
     down,

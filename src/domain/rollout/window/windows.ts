@@ -61,7 +61,7 @@ export function windowDays(window: Window, nowMs: number): WindowDay[] {
   return found;
 }
 
-const minuteOf = (clock: string): number => {
+export const minuteOf = (clock: string): number => {
   const [hour = 0, minute = 0] = clock.split(":").map(Number);
   return hour * 60 + minute;
 };

@@ -122,8 +122,9 @@ const Ending = ({ rollout: { endedBy, ending }, rollout }: Props) =>
     </Fact>
   );
 
-const Waits = ({ rollout: { promotion, freezes, window, holds } }: Props) => (
+const Waits = ({ rollout: { promotion, freezes, window, holds, keptGates } }: Props) => (
   <>
+    {keptGates !== undefined && <Fact term="Kept gates">{keptGates}</Fact>}
     {promotion !== null && (
       <Fact term="Follows">
         <Link to={fleetPath(promotion.leader)}>{promotion.leader}</Link>
