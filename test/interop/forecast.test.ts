@@ -212,7 +212,7 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     const declared = { code: "declared", message: expect.stringMatching(/checkout.*−40%/) };
     expect((await planned(DROP_DEBUG))?.effects).toContainEqual(declared);
     const { fleets } = JSON.parse((await plan("--json", "--no-forecast")).out) as { fleets: object[] };
-    expect(fleets).toMatchObject([{ effects: [declared] }]);
+    expect(fleets).toMatchObject([{ effects: [declared, { code: "services_not_counted" }] }]);
   });
 
   test.each<[string, Edit[], number]>([

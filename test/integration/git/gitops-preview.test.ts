@@ -176,7 +176,7 @@ test("the plan names the applied commit, and lists the warnings that are new sin
   ).toMatchObject({
     baseCommit: first,
     newWarnings: [{ code: "unused_component", message: expect.stringContaining("debug/new") as string }],
-    fleets: [{ effects: [] }],
+    fleets: [{ effects: [{ code: "services_not_counted" }] }],
   });
 });
 
