@@ -13,7 +13,7 @@
  *   steady       has no #2; one of its hosts got a first install
  *
  * The files `*-scenario.ts` add credentials, an ephemeral fleet, teams, fleets with traffic, data flow checks, deleted
- * workflows and watched hosts.
+ * workflows, watched hosts, and fleets with and without the gate and counting.
  */
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -33,6 +33,7 @@ import {
   type Standalone,
 } from "../support/standalone.ts";
 import { playAccessScenario, type Commit } from "./access-scenario.ts";
+import { DEFAULTS_GROUPS, playDefaultsScenario, writeDefaultsFleets } from "./defaults-scenario.ts";
 import { playDeletedScenario } from "./deleted-scenario.ts";
 import { recordEnrollment } from "./enroll.ts";
 import { FLOW_GROUPS, playFlowScenario, recordDelivery, untilIncident, writeFlowFleets } from "./flow-scenario.ts";
@@ -110,22 +111,26 @@ export async function playStandaloneScenario(it: Standalone, repository: DemoRep
     await writeFleets(work, false);
     await writeTeamFleets(work);
     await writeFlowFleets(work);
+    await writeDefaultsFleets(work);
   });
   await untilStates(it, Object.fromEntries(Object.keys(FLEETS).map((name) => [`${name}/1`, "succeeded"])));
 
   await offline.stop();
   await untilEqual(() => disconnectedHosts(it), [OFFLINE_HOST]);
   await control(it, "freeze --fleet frozen --reason recorded");
-  await Promise.all([
-    playBlocked(it, commit),
-    playFlowScenario(it, commit),
-    playAccessScenario(it, commit, onEnd),
-    playTeamsScenario(it, commit),
-    playWatchScenario(it, onEnd),
-    playFirstInstalls(it, onEnd),
-  ]);
-  await playGateScenario(it, commit, onEnd);
-  await playDeletedScenario(it, onEnd);
+  const playOthers = async (): Promise<void> => {
+    await Promise.all([
+      playBlocked(it, commit),
+      playFlowScenario(it, commit),
+      playAccessScenario(it, commit, onEnd),
+      playTeamsScenario(it, commit),
+      playWatchScenario(it, onEnd),
+      playFirstInstalls(it, onEnd),
+    ]);
+    await playGateScenario(it, commit, onEnd);
+    await playDeletedScenario(it, onEnd);
+  };
+  await Promise.all([playOthers(), playDefaultsScenario(it, commit)]);
   await untilIncident(it);
   await startChecks(it, commit, onEnd);
   await recordDelivery(it);
@@ -175,7 +180,7 @@ async function writeSimulatorScenarios(folder: string): Promise<number> {
     step: "50ms",
     ...(name === "data-flow" && { traffic: { pattern: "idle", reportEvery: "5s", fastEvery: "1s" } }),
   }));
-  const groups = [...own, ...TEAM_GROUPS, ...FLOW_GROUPS, ...GATE_GROUPS];
+  const groups = [...own, ...TEAM_GROUPS, ...FLOW_GROUPS, ...GATE_GROUPS, ...DEFAULTS_GROUPS];
   await writeYaml(join(folder, "online.yaml"), { groups });
   await writeYaml(join(folder, "offline.yaml"), { groups: [{ name: "offline", hosts: 1, step: "50ms" }] });
   return groups.reduce((sum, { hosts }) => sum + hosts, 1);
