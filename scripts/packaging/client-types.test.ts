@@ -4,7 +4,7 @@ import { copyFile, cp, mkdtemp, rm, symlink, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { fixturePath, releasesSince } from "../../test/compat/support/releases.ts";
+import { fixturePath, latestRelease } from "../../test/compat/support/releases.ts";
 import { ROOT } from "./bundle.ts";
 import { addClientTypes } from "./client-package.ts";
 
@@ -56,7 +56,7 @@ const OTHER_MISTAKES: Record<string, string> = {
   "a method that the path lacks": `client.PUT(LIST)`,
 };
 
-/** All of these compile against 0.3.0, the first release with a client. */
+/** All of these compile against the latest release. */
 const RELEASED: Record<string, string> = {
   "extra path and query fields in variables": `
     const filter = { fleet: "edge", verbose: true };
@@ -128,7 +128,6 @@ const CURRENT: Record<string, string> = {
       if (rolloutRef !== null) client.GET(ROLLOUT, { params: { path: rolloutRef } });`,
 };
 
-const RELEASES = releasesSince("0.3.0");
 const fileOf = (name: string): string => `${name.replaceAll(/\W+/g, "-")}.ts`;
 let folder: string;
 /** The compiler's errors. Each starts with its file's path. */
@@ -144,11 +143,10 @@ beforeAll(async () => {
   await addClientTypes(join(folder, "lib"));
   for (const [name, text] of Object.entries({ ...MISTAKES, ...OTHER_MISTAKES, ...RELEASED, ...CURRENT }))
     await writeFile(join(folder, fileOf(name)), PRELUDE + text.replaceAll(/[«»]/g, ""));
-  for (const release of RELEASES)
-    await cp(fixturePath(release, "examples/automation"), join(folder, release), {
-      recursive: true,
-      filter: (path) => !path.endsWith(".json"),
-    });
+  await cp(fixturePath(latestRelease(), "examples/automation"), join(folder, "released"), {
+    recursive: true,
+    filter: (path) => !path.endsWith(".json"),
+  });
   const args = [join(ROOT, "node_modules/typescript/bin/tsc"), "--noEmit", "--pretty", "false"];
   errors = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout.split(/\n(?=\S)/);
 }, 120_000);
@@ -167,6 +165,6 @@ test.each(Object.keys({ ...RELEASED, ...CURRENT }))("compiles: %s", (name) => {
   expect(errorsIn(fileOf(name))).toEqual([]);
 });
 
-test.each(RELEASES)("compiles the examples of %s", (release) => {
-  expect(errorsIn(`${release}/`)).toEqual([]);
+test("compiles the examples of the latest release", () => {
+  expect(errorsIn("released/")).toEqual([]);
 });

@@ -13,10 +13,11 @@ import { programPath, startProgram } from "../../src/embedded/program.ts";
 import { openPool, type Pool } from "../../src/store/database.ts";
 import { dumpDatabase, loadDatabase } from "../../src/store/dump.ts";
 import { migrate } from "../../src/store/migrate.ts";
+import { myrctl } from "../support/myrctl.ts";
 import { unpackDataFolder, type Unpacked } from "./support/data-folder.ts";
 import { restoreDatabase } from "./support/database.ts";
 import { hostEnvironment, OLD_HOST, quarantinedOn, UPGRADED_HOST } from "./support/installation.ts";
-import { readJsonFixture, recordedReleases, standaloneReleases } from "./support/releases.ts";
+import { fixturePath, readJsonFixture, recordedReleases, standaloneReleases } from "./support/releases.ts";
 
 const MIGRATIONS = new URL("../../src/store/migrations/", import.meta.url);
 const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
@@ -44,9 +45,8 @@ async function run(program: string, args: string[], env: object = {}): Promise<s
   return (await promisify(execFile)(process.execPath, [programPath(program), ...args], options)).stdout;
 }
 
-async function expectRowsSurvive(database: { url: string; stop(): Promise<void> }, folder: string): Promise<void> {
-  onTestFinished(() => database.stop());
-  const pool = openPool(database.url, () => undefined);
+async function expectRowsSurvive(url: string, folder: string): Promise<void> {
+  const pool = openPool(url, () => undefined);
   onTestFinished(() => pool.end());
   // The dump stands in for the embedded cluster, which only the same major version can open.
   const { rows } = await pool.query<{ server_version: string }>("show server_version");
@@ -60,13 +60,7 @@ async function expectRowsSurvive(database: { url: string; stop(): Promise<void> 
   for (const { name } of tables) expect(after[name], name).toEqual(expect.arrayContaining(before[name] ?? []));
 }
 
-test.each(standaloneReleases())("the standalone database of %s keeps every table, column and row", async (release) => {
-  const folder = await unpackDataFolder(release, "standalone.tar.gz");
-  onTestFinished(() => folder.remove());
-  await expectRowsSurvive(await restoreDatabase(release, join(folder.path, "data"), "standalone.sql.gz"), folder.path);
-});
-
-test.each(standaloneReleases())("a dump of the database of %s loads as pg_dump sees the original", async (release) => {
+test.each(standaloneReleases())("the standalone database of %s survives a dump and the migrations", async (release) => {
   const folder = await unpackDataFolder(release, "standalone.tar.gz");
   onTestFinished(() => folder.remove());
   const { url, bin, stop } = await restoreDatabase(release, join(folder.path, "data"), "standalone.sql.gz");
@@ -81,6 +75,7 @@ test.each(standaloneReleases())("a dump of the database of %s loads as pg_dump s
   await tool("psql", url, "-c", "create database myriarch_copy");
   expect(await loadDatabase(`${url}_copy`, await dumpDatabase(url, folder.path), folder.path)).toEqual([]);
   expect(await data(`${url}_copy`)).toEqual(await data(url));
+  await expectRowsSurvive(url, folder.path);
 });
 
 describe.each(recordedReleases())("data of %s", (release) => {
@@ -99,7 +94,19 @@ describe.each(recordedReleases())("data of %s", (release) => {
   });
 
   test("the database keeps every table, column and row through the migrations", async () => {
-    await expectRowsSurvive(await restoreDatabase(release, folder.path), folder.path);
+    const { url, stop } = await restoreDatabase(release, folder.path);
+    onTestFinished(stop);
+    await expectRowsSurvive(url, folder.path);
+  });
+
+  test("the example repositories validate and render, and a scenario loads", async () => {
+    const examples = fixturePath(release, "examples");
+    for (const [name, fleets] of Object.entries({ quickstart: ["demo", "edge", "gateway"], starter: ["linux"] })) {
+      const repository = join(examples, name);
+      for (const args of [["validate", repository], ...fleets.map((it) => ["render", repository, "--fleet", it])])
+        expect(await myrctl(args), args.join(" ")).toMatchObject({ code: 0 });
+    }
+    await run("myriarch-sim", ["check", join(examples, "scenarios/mixed-fleet.yaml")]);
   });
 
   test("a depot trusts its stored configuration and serves every artifact", async () => {

@@ -10,15 +10,17 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { editYaml, openDemoRepository } from "../../src/demo/stage/repository.ts";
 import type { WatchedReport } from "../../src/domain/api-schemas/watched.ts";
+import { COUNTING_NAME } from "../../src/domain/collector/counting.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";
-import { answerTo, comparable, type Answer } from "./support/answers.ts";
+import { answerTo, recordedAnswers } from "./support/answers.ts";
 import { exchange, secretOf } from "./support/credentials.ts";
-import { FILTER_ALL, readDelivery, untilDelivering, type Delivery } from "./support/delivery.ts";
+import { FILTER_ALL, readDelivery, untilDelivering, untilReporting, type Delivery } from "./support/delivery.ts";
 import { INSTALLED_HOST, WAITING_HOST } from "./support/enrolled-host.ts";
+import { expectSameAnswer } from "./support/expect-intended.ts";
 import { AWAITING_USER, checksOf, targetsOf } from "./support/gate.ts";
 import { DEPARTED_HOST, POD, podRoot } from "./support/pod.ts";
-import { isFormat3, isFormat4, isFormat5, readJsonFixture, standaloneReleases } from "./support/releases.ts";
+import { isFormat3, isFormat4, isFormat5, isFormat6, latestRelease, standaloneReleases } from "./support/releases.ts";
 import {
   agentOn,
   agentsOf,
@@ -53,20 +55,31 @@ const SINCE_0_4 = {
   "pay-db/2": "succeeded",
 };
 const SINCE_0_5 = { ...AWAITING_USER, "deleted/2": "paused operator", "vanished/2": "paused operator" };
+const SINCE_0_6 = { "ungated/2": "waiting_approval", "silenced/2": "paused data_flow" };
 /** The rollouts whose data flow checks are decided after the upgrade, without a user. */
 const UNDECIDED = new Set(["passing/2", "failing/2", "outage/2", "overdue/2"]);
+const SERVICES = ["audit", "checkout", "payments", "search"];
 /** The fleets with traffic, and those of teams. They have tests of their own. */
-const OTHER_FLEETS = /^(declared|dropping|forecast|spent|losing|pay-|shop-)/;
+const OTHER_FLEETS = /^(declared|dropping|forecast|spent|losing|ungated|minimal|counted|silenced|pay-|shop-)/;
 const GATE_FLEETS = new Set([...Object.keys(AWAITING_USER), ...UNDECIDED, "drifted/0"].map((it) => it.split("/")[0]));
 
 describe.each(standaloneReleases())("an upgrade of a standalone installation from %s", (release) => {
   const closers: (() => Promise<unknown>)[] = [];
-  const recordedStates = { ...BLOCKED, ...(isFormat4(release) && SINCE_0_4), ...(isFormat5(release) && SINCE_0_5) };
+  const recordedStates = {
+    ...BLOCKED,
+    ...(isFormat4(release) && SINCE_0_4),
+    ...(isFormat5(release) && SINCE_0_5),
+    ...(isFormat6(release) && SINCE_0_6),
+  };
   const startedAt = new Date().toISOString();
   let it: Standalone;
+  let readyAt: string;
   let lastCommit = Promise.resolve();
 
-  beforeAll(async () => void (it = await startRecordedStandalone(release, (close) => closers.push(close))));
+  beforeAll(async () => {
+    it = await startRecordedStandalone(release, (close) => closers.push(close));
+    readyAt = new Date().toISOString();
+  });
   afterAll(async () => {
     for (const close of closers.toReversed()) await close();
   });
@@ -96,8 +109,8 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     await lastCommit;
     await control(it, "gitops sync");
   }
-  async function send(command: string, rollout: string): Promise<void> {
-    const args = [command, rollout, "--reason", "upgraded", "--idempotency-key", randomUUID()];
+  async function send(command: string, rollout: string, ...flags: string[]): Promise<void> {
+    const args = [command, rollout, ...flags, "--reason", "upgraded", "--idempotency-key", randomUUID()];
     const answer = await eventually("a worker answers", async () => {
       const said = await myrctl(args, it.env);
       return !/control_unanswered|need not be repeated/.test(said.err) && said;
@@ -110,8 +123,10 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   }
 
   const list = async <T>(path: string): Promise<T[]> => (await it.get<{ items: T[] }>(path)).items;
-  const notifiedAt = async (kind: string): Promise<string[]> =>
-    (await list<{ at: string }>(`/notifications?kind=${kind}`)).map(({ at }) => at);
+  const notifiedAt = async (kind: string, fleet?: string): Promise<string[]> =>
+    (await list<{ at: string; data: { fleet?: string } }>(`/notifications?kind=${kind}`))
+      .filter(({ data }) => fleet === undefined || data.fleet === fleet)
+      .map(({ at }) => at);
   const configOf = async (host: string): Promise<string> =>
     JSON.stringify(await it.get(`/agents/${(await agentOn(it, host, "collector"))?.uid}/config`));
   const fleetOf = async (host: string) => (await agentOn(it, host, "collector"))?.fleet;
@@ -126,17 +141,28 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     await control(it, "audit verify");
   });
 
-  const answers = readJsonFixture(release, "standalone-answers.json.gz") as Answer[];
-  test.each(answers.map((answer) => [answer.command, answer] as const))(
-    "keeps the exit code and JSON fields of %s",
-    async (command, recorded) => {
-      // This field appears only once a failing host has reported to the new server.
-      if (recorded.shape?.["$[].notDelivering"] !== undefined)
-        await untilEqual(async () => (await list("/agents?view=not_delivering")).length > 0, true);
-      const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path, it.env));
-      expect(actual).toEqual(expected);
-    },
-  );
+  if (release === latestRelease())
+    test.each(recordedAnswers().standalone.map((answer) => [answer.command, answer] as const))(
+      "keeps the exit code and JSON fields of %s",
+      async (command, recorded) => {
+        // This field appears only once a failing host has reported to the new server.
+        if (recorded.shape?.["$[].notDelivering"] !== undefined)
+          await untilEqual(async () => (await list("/agents?view=not_delivering")).length > 0, true);
+        expectSameAnswer(recorded, await answerTo(command, release, it.path, it.env));
+      },
+    );
+
+  test("shows every stored fleet, rollout and host", async () => {
+    const routes = [
+      ...["/tokens/api", "/tokens/enrollment", "/gitops/status", "/gitops/issues", "/watched/report"],
+      ...(await list<{ name: string }>("/fleets")).map(({ name }) => `/fleets/${name}`),
+      ...Object.keys(await laterRollouts()).flatMap((name) => [`/rollouts/${name}`, `/rollouts/${name}/targets`]),
+      ...(await agentsOf(it))
+        .filter(({ kind, firstInstall }) => kind !== "updater" || firstInstall)
+        .flatMap(({ uid }) => [`/agents/${uid}`, `/agents/${uid}/explain`]),
+    ];
+    for (const route of routes) await expect(it.get(route), route).resolves.toBeDefined();
+  });
 
   if (isFormat3(release)) {
     test("limits the stored API tokens to their fleet roles", async () => {
@@ -356,7 +382,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
       expect(now.failing.signals).toMatchObject([{ signal: "logs", exporters: [{ id: "otlp_http" }] }]);
       const { since, losses } = recorded.incident ?? {};
       expect(now.incident).toMatchObject({ since, losses, rollout: 1 });
-      expect((await notifiedAt("delivery_stopped")).map((at) => at < startedAt)).toEqual([true]);
+      expect((await notifiedAt("delivery_stopped", "losing")).map((at) => at < startedAt)).toEqual([true]);
     });
   }
 
@@ -428,7 +454,8 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     test.concurrent("passes the running checks of a canary and of a catch-up, without a new attempt", async ({
       expect,
     }) => {
-      for (const rollout of ["passing/2", "drifted/0"]) {
+      // In the recording of 0.6.0, the catch-up's check ended before the server stopped.
+      for (const rollout of ["passing/2", ...(release === "0.6.0" ? [] : ["drifted/0"])]) {
         await untilChecks(rollout, "succeeded passed");
         const [target] = await targetsOf(it, rollout);
         const times = [target?.attempts.at(-1)?.offeredAt, target?.dataFlow?.measuredAt];
@@ -448,6 +475,49 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
         dataFlow: { before: { logs: { sent: expect.closeTo(80, -1) } }, after: { logs: { sent: 0 } } },
       });
       expect(await configOf("failing-0001")).not.toContain(FILTER_ALL.condition);
+    });
+  }
+
+  if (isFormat6(release)) {
+    const counts = async (host: string): Promise<boolean> => (await configOf(host)).includes(COUNTING_NAME);
+    /** The hosts that got an offer or restarted after the upgrade. */
+    async function changedAmong(hosts: string[]): Promise<string[]> {
+      const changed: string[] = [];
+      for (const host of hosts) {
+        await untilReporting(it, host);
+        const agent = `/agents/${(await agentOn(it, host, "collector"))?.uid}`;
+        const attempts = await list<{ offeredAt: string | null }>(`${agent}/attempts`);
+        const { current } = await it.get<{ current: { collectorStartedAt: string } }>(`${agent}/flow`);
+        if (attempts.some(({ offeredAt }) => (offeredAt ?? "") > startedAt) || current.collectorStartedAt > readyAt)
+          changed.push(host);
+      }
+      return changed;
+    }
+
+    test.concurrent("finishes an ungated rollout without checks, restarts no other host, and counts from a fleet's next rollout", async ({
+      expect,
+    }) => {
+      const hosts = ["ungated-0001", "ungated-0002", "minimal-0001", "counted-0001", "losing-0001"];
+      const pending = (await targetsOf(it, "ungated/2")).find(({ phase }) => phase === "pending")?.hostName ?? "";
+      // The gate would revert this host, because the change drops all its data.
+      await untilDelivering(it, pending);
+      await finish("approve", "ungated/2");
+      expect(await checksOf(it, "ungated/2")).toEqual(["succeeded", "succeeded"]);
+      expect(await configOf(pending)).toContain(FILTER_ALL.condition);
+      // This code has applied commits for other fleets by now.
+      expect(await changedAmong(hosts)).toEqual([pending]);
+      expect(await Promise.all(hosts.map(counts))).toEqual([false, false, false, true, false]);
+      const rollouts = Object.keys(await laterRollouts());
+      expect(rollouts.filter((name) => /^(ungated|minimal|counted|losing)\//.test(name))).toEqual(["ungated/2"]);
+
+      await commit("minimal", { parameters: { condition: "severity_number < 2" } });
+      await untilEqual(() => counts("minimal-0001"), true);
+    });
+
+    test.concurrent("keeps the hold for lost services, until a resume names them", async ({ expect }) => {
+      expect(await myrctl(["resume", "silenced/2", "--reason", "upgraded"], it.env)).toMatchObject({ code: 1 });
+      await send("resume", "silenced/2", ...SERVICES.flatMap((name) => ["--accept-loss", name]));
+      await untilStates(it, { "silenced/2": "waiting_approval" });
     });
   }
 

@@ -10,8 +10,10 @@ import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { CommitStatus } from "../../src/domain/api-schemas/commit.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";
-import { answerTo, comparable, type Answers } from "./support/answers.ts";
+import { answerTo, recordedAnswers } from "./support/answers.ts";
+import { ONLINE_FAILURES, onlineCommands } from "./support/commands.ts";
 import { describeStall } from "./support/describe-stall.ts";
+import { expectSameAnswer } from "./support/expect-intended.ts";
 import {
   OLD_HOST,
   PARKED,
@@ -22,7 +24,7 @@ import {
   type Agent,
   type Installation,
 } from "./support/installation.ts";
-import { isFormat4, readJsonFixture, recordedReleases } from "./support/releases.ts";
+import { isFormat4, latestRelease, recordedReleases } from "./support/releases.ts";
 
 type Rollout = { fleet: string; n: number; kind: string; state: string; holds: object };
 type Target = { hostName: string; phase: string; attempts: unknown[] };
@@ -147,14 +149,20 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
       await expect.poll(() => Promise.all(parked.map(hasWorked)), { interval: 500 }).toEqual([true, true, true]);
     });
 
-  const { online } = readJsonFixture(release, "answers.json.gz") as Answers;
-  test.each(online.map((answer) => [answer.command, answer] as const))(
-    "keeps the exit code and JSON fields of %s",
-    async (command, recorded) => {
-      const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path));
-      expect(actual).toEqual(expected);
-    },
-  );
+  if (release === latestRelease())
+    test.each(recordedAnswers().online.map((answer) => [answer.command, answer] as const))(
+      "keeps the exit code and JSON fields of %s",
+      async (command, recorded) => expectSameAnswer(recorded, await answerTo(command, release, it.path)),
+    );
+  else
+    test("reads and changes the stored rows with today's commands", async () => {
+      const failures: Record<string, number> = {};
+      for (const command of await onlineCommands(it.get)) {
+        const { exitCode } = await answerTo(command, release, it.path);
+        if (exitCode !== 0) failures[command] = exitCode;
+      }
+      expect(failures).toEqual(ONLINE_FAILURES);
+    });
 
   test.concurrent("finishes the paused rollout after a signal", async () => {
     await it.temporal.workflow.getHandle("rollout/paused/2").signal("resume", { by: "a script" });

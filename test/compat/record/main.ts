@@ -1,6 +1,6 @@
 /** Records this checkout as a release: `node test/compat/record/main.ts [VERSION]`. See ../README.md. */
 import { createHash } from "node:crypto";
-import { cp, mkdir, readdir, readFile } from "node:fs/promises";
+import { cp, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
 import { programPath } from "../../../src/embedded/program.ts";
@@ -9,9 +9,9 @@ import type { Answers } from "../support/answers.ts";
 import { unpackDataFolder } from "../support/data-folder.ts";
 import { SIMULATED_HOSTS, startInstallation } from "../support/installation.ts";
 import { readNames } from "../support/names.ts";
-import { fixturePath, RELEASES_FOLDER } from "../support/releases.ts";
+import { fixturePath, latestRelease } from "../support/releases.ts";
 import { readSchemas } from "../support/schemas.ts";
-import { OFFLINE, onlineCommands } from "./commands.ts";
+import { OFFLINE, onlineCommands } from "../support/commands.ts";
 import { recordPipelineTests } from "./pipeline-tests.ts";
 import {
   answersTo,
@@ -41,7 +41,17 @@ const LEFT_OUT = [
   "git/work/.git/{hooks,logs}",
 ];
 
-await mkdir(RELEASES_FOLDER, { recursive: true });
+/** The fixtures that only the latest release needs. */
+const OF_PROGRAMS = [
+  "names.json",
+  "schemas.json.gz",
+  "answers.json.gz",
+  "standalone-answers.json.gz",
+  "examples/automation",
+  "examples/custom-distribution",
+];
+
+const previous = latestRelease();
 await mkdir(fixturePath(release, "")); // fails for a release that is already recorded
 await saveJson("names.json", await readNames());
 await save("schemas.json.gz", JSON.stringify(await readSchemas()));
@@ -51,8 +61,9 @@ await recordUpdater();
 await recordInstallation();
 await recordAnswers();
 await recordStandalone();
-await recordUpgradedHistories();
+await recordUpgradedHistories(previous);
 await recordPipelineTests();
+for (const name of OF_PROGRAMS) await rm(fixturePath(previous, name), { recursive: true });
 console.log(`Recorded ${fixturePath(release, "")}`);
 
 async function recordMigrations(): Promise<void> {

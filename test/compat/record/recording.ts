@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import type { Client } from "@temporalio/client";
 import { recordHistory } from "../../../src/demo/tour/record.ts";
-import { answerTo, type Answer } from "../support/answers.ts";
+import { answerTo, type Answer, type CommandLine } from "../support/answers.ts";
 import { placeholders, rewriteSettings } from "../support/data-folder.ts";
 import type { OnEnd } from "../support/installation.ts";
 import { fixturePath } from "../support/releases.ts";
@@ -87,7 +87,7 @@ async function refuseCheckoutPaths(): Promise<void> {
 }
 
 export async function answersTo(
-  commands: readonly string[],
+  commands: readonly CommandLine[],
   dataDir: string,
   env?: NodeJS.ProcessEnv,
 ): Promise<Answer[]> {

@@ -6,7 +6,7 @@ import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { writeYaml } from "../../../src/embedded/files.ts";
 import { lowPort } from "../../support/low-port.ts";
 import { connectTo, startProvider, startRecordedStandalone, startStandalone } from "../support/standalone.ts";
-import { STANDALONE } from "./commands.ts";
+import { STANDALONE } from "../support/commands.ts";
 import { connectToTemporal, deleteWorkflow } from "./deleted-scenario.ts";
 import { assertChecksRunning } from "./gate-scenario.ts";
 import {
@@ -47,6 +47,8 @@ const HISTORIES = {
   "rollout-unanswered": "rollout/unanswered/2",
   "rollout-resumed-wave": "rollout/accepted/2",
   "rollout-after-deletion": "rollout/deleted/2",
+  "rollout-ungated": "rollout/ungated/2",
+  "rollout-lost-service": "rollout/silenced/2",
   "catch-up-checking": "catch-up/drifted",
   "wave-checking": "rollout/passing/2/wave/0",
   "wave-unconfirmed": "rollout/blind/2/wave/0",

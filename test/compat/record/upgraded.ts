@@ -1,9 +1,7 @@
 /** Records the histories that the previous release began and this one continued. They have the patches of both. */
-import semver from "semver";
 import { recordHistory } from "../../../src/demo/tour/record.ts";
 import { startInstallation } from "../support/installation.ts";
-import { recordedReleases } from "../support/releases.ts";
-import { HISTORIES, release, withClosers } from "./recording.ts";
+import { HISTORIES, withClosers } from "./recording.ts";
 
 /** Workflow IDs by file name in `test/histories`. */
 const UPGRADED = {
@@ -14,9 +12,8 @@ const UPGRADED = {
   "wave-upgraded": "rollout/paused/2/wave/0",
 };
 
-export const recordUpgradedHistories = (): Promise<void> =>
+export const recordUpgradedHistories = (previous: string): Promise<void> =>
   withClosers(async (onEnd) => {
-    const [previous = ""] = semver.rsort(recordedReleases().filter((it) => semver.lt(it, release)));
     const startedAt = new Date();
     const { workflow } = (await startInstallation(previous, onEnd)).temporal;
     const runs = new Map<string, string>();

@@ -1,24 +1,32 @@
 /** Runs a command line as a user's script would, and captures the parts of the result that a script can depend on. */
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { programPath } from "../../../src/embedded/program.ts";
 import { myrctl } from "../../support/myrctl.ts";
-import { fixturePath } from "./releases.ts";
+import { fixturePath, latestRelease, readJsonFixture } from "./releases.ts";
 import { shapeBreaks, shapeOf, type Shape } from "./shape.ts";
 
+/** Words separated by spaces. `$DATA` is the data folder and `$EXAMPLES` contains the recorded examples. */
+export type CommandLine = `myr${string}`;
 export type Answer = {
-  /** Words separated by spaces. `$DATA` is the data folder and `$EXAMPLES` contains the recorded examples. */
-  command: string;
+  command: CommandLine;
   exitCode: number;
   /** Set if the command printed JSON. */
   shape?: Shape;
-  /** Set only for `myrctl render`, whose output must stay byte-identical across releases. */
+  /** Set only for `myrctl render`, whose output is compared byte for byte. */
   output?: string;
 };
 /** `offline` needs only the unpacked data folder. `online` needs the running installation, and its order matters. */
 export type Answers = { offline: Answer[]; online: Answer[] };
 
+/** Only the latest release keeps its answers. */
+export const recordedAnswers = (): Answers & { standalone: Answer[] } => ({
+  ...(readJsonFixture(latestRelease(), "answers.json.gz") as Answers),
+  standalone: readJsonFixture(latestRelease(), "standalone-answers.json.gz") as Answer[],
+});
+
 export async function answerTo(
-  command: string,
+  command: CommandLine,
   release: string,
   dataDir: string,
   connection: NodeJS.ProcessEnv = { MYRIARCH_DATA: dataDir },
@@ -38,13 +46,17 @@ export async function answerTo(
   };
 }
 
-/** Returns two values for `toEqual`. They are equal if the current result is compatible with the recorded one. */
-export function comparable(recorded: Answer, now: Answer): { actual: object; expected: object } {
-  const breaks = recorded.shape === undefined ? [] : now.shape ? shapeBreaks(recorded.shape, now.shape) : ["no JSON"];
-  return {
-    actual: { exitCode: now.exitCode, output: now.output, breaks },
-    expected: { exitCode: recorded.exitCode, output: recorded.output, breaks: [] },
-  };
+/** One line for each difference that breaks a script. A rendering is named by its hash, so each change is a new break. */
+export function answerBreaks(recorded: Answer, now: Answer): string[] {
+  const hash = createHash("sha256")
+    .update(now.output ?? "")
+    .digest("hex")
+    .slice(0, 12);
+  return [
+    ...(now.exitCode === recorded.exitCode ? [] : [`exit code: was ${recorded.exitCode}, is ${now.exitCode}`]),
+    ...(now.output === recorded.output ? [] : [`rendering: is now ${hash}`]),
+    ...(recorded.shape === undefined ? [] : now.shape ? shapeBreaks(recorded.shape, now.shape) : ["no JSON"]),
+  ];
 }
 
 function runProgram(program: string, args: string[], env: NodeJS.ProcessEnv): Promise<{ code: number; out: string }> {

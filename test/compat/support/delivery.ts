@@ -19,10 +19,16 @@ export async function readDelivery({ get }: Standalone): Promise<Delivery> {
   };
 }
 
+async function flowOf(it: Standalone, host: string): Promise<z.output<typeof agentFlow>> {
+  return it.get(`/agents/${(await agentOn(it, host, "collector"))?.uid}/flow`);
+}
+
+export const untilReporting = (it: Standalone, host: string): Promise<void> =>
+  untilEqual(async () => (await flowOf(it, host)).current !== null, true);
+
 /** Waits until the gate has a baseline for the host. Without one, any drop would pass. */
 export const untilDelivering = (it: Standalone, host: string): Promise<void> =>
   untilEqual(async () => {
-    const { uid } = (await agentOn(it, host, "collector")) ?? {};
-    const { current } = await it.get<z.output<typeof agentFlow>>(`/agents/${uid}/flow`);
+    const { current } = await flowOf(it, host);
     return current?.rates.signals.some(({ sent }) => sent * current.windowSeconds >= 500);
   }, true);

@@ -5,9 +5,12 @@ import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
 import semver from "semver";
 
-export const RELEASES_FOLDER = fileURLToPath(new URL("../releases/", import.meta.url));
+const RELEASES_FOLDER = fileURLToPath(new URL("../releases/", import.meta.url));
 
-export const recordedReleases = (): string[] => readdirSync(RELEASES_FOLDER);
+export const recordedReleases = (): string[] => semver.sort(readdirSync(RELEASES_FOLDER));
+
+/** The only release against which programs are checked. */
+export const latestRelease = (): string => recordedReleases().at(-1) ?? "";
 
 export const releasesSince = (first: string): string[] => recordedReleases().filter((it) => semver.gte(it, first));
 
@@ -22,6 +25,9 @@ export const isFormat4 = (release: string): boolean => semver.gte(release, "0.4.
 
 /** Whether the recording has undecided data flow checks, deleted workflows and the stop of a withheld commit. */
 export const isFormat5 = (release: string): boolean => semver.gte(release, "0.5.0");
+
+/** Whether the recording has fleets with traffic that lack the gate or counting, and a lost service. */
+export const isFormat6 = (release: string): boolean => semver.gte(release, "0.6.0");
 
 export const fixturePath = (release: string, name: string): string => join(RELEASES_FOLDER, release, name);
 

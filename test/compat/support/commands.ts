@@ -1,18 +1,19 @@
 /** The commands whose output is recorded for the compatibility tests. */
-import { WAITING_HOST } from "../support/enrolled-host.ts";
-import { OLD_HOST, type Agent, type Get } from "../support/installation.ts";
-import { DEPARTED_HOST, POD } from "../support/pod.ts";
-import { WATCHED_HOSTS } from "../support/watched.ts";
+import type { CommandLine } from "./answers.ts";
+import { WAITING_HOST } from "./enrolled-host.ts";
+import { OLD_HOST, type Agent, type Get } from "./installation.ts";
+import { DEPARTED_HOST, POD } from "./pod.ts";
+import { WATCHED_HOSTS } from "./watched.ts";
 
 const lines = (text: string): string[] => text.trim().split(/\n\s*/);
-const json = (text: string): string[] => lines(text).map((line) => `myrctl ${line} -o json`);
+const json = (text: string): CommandLine[] => lines(text).map((line): CommandLine => `myrctl ${line} -o json`);
 
 const HOST = `$DATA/hosts/${OLD_HOST}`;
 const ARCHIVE = "$DATA/mirror/v0.161.0/otelcol-contrib_0.161.0_linux_amd64.tar.gz";
 const VERIFY = `myriarch-updater verify-bundle --bundle ${ARCHIVE}.sigstore.json --identity-regexp ^https://github\\.com/.*$ --issuer https://token.actions.githubusercontent.com --trusted-root $DATA/authority/trusted_root.json`;
 
-export const OFFLINE: readonly string[] = [
-  ...["demo", "edge", "gateway"].map((fleet) => `myrctl render $EXAMPLES/quickstart --fleet ${fleet}`),
+export const OFFLINE: readonly CommandLine[] = [
+  ...["demo", "edge", "gateway"].map((fleet): CommandLine => `myrctl render $EXAMPLES/quickstart --fleet ${fleet}`),
   "myrctl render $EXAMPLES/starter --fleet linux",
   ...json(`
     validate $EXAMPLES/quickstart
@@ -28,8 +29,8 @@ export const OFFLINE: readonly string[] = [
     get
     get nothing
     --no-such-flag`),
-  ...["json", "sarif", "gitlab"].map((format) => `myrctl validate $DATA/git/work --format ${format}`),
-  ...lines(`
+  ...["json", "sarif", "gitlab"].map((format): CommandLine => `myrctl validate $DATA/git/work --format ${format}`),
+  ...(lines(`
     myriarchd check-config --config $DATA/server/server.yaml
     myriarchd check-config --config $DATA/ports.json
     myriarchd --config $DATA/ports.json
@@ -40,11 +41,11 @@ export const OFFLINE: readonly string[] = [
     myriarch-updater no-such-command
     ${VERIFY} ${ARCHIVE}
     ${VERIFY} $DATA/ports.json
-    myriarch-sim check $EXAMPLES/scenarios/mixed-fleet.yaml`),
+    myriarch-sim check $EXAMPLES/scenarios/mixed-fleet.yaml`) as CommandLine[]),
 ];
 
 /** For the standalone installation. These commands change nothing. */
-export const STANDALONE: readonly string[] = json(`
+export const STANDALONE: readonly CommandLine[] = json(`
   freezes list
   describe fleet frozen
   describe fleet follower
@@ -70,16 +71,29 @@ export const STANDALONE: readonly string[] = json(`
   describe rollout deleted/2
   describe rollout queued/2
   rollouts targets lost/2
+  describe rollout ungated/2
+  describe rollout silenced/2
+  rollouts targets silenced/2
+  describe fleet counted
+  status
   watch report
   watch snippet --watch-token-file $DATA/tokens/watch
   describe agent ${WATCHED_HOSTS[0]}
   explain agent ${WATCHED_HOSTS[0]}`);
 
+/** The commands of `onlineCommands` that do not exit with 0. */
+export const ONLINE_FAILURES = {
+  "myrctl describe rollout demo/99 -o json": 1,
+  "myrctl rollouts watch blocked/2 -o json": 11,
+  "myrctl gitops status -o json": 1,
+  "myrctl approve demo/1 -o json": 1,
+};
+
 /**
  * Commands for a running server: first reads, then writes that leave the three fleets unchanged. No command refers to a
  * row that expires.
  */
-export async function onlineCommands(get: Get): Promise<string[]> {
+export async function onlineCommands(get: Get): Promise<CommandLine[]> {
   const first = async (path: string, name?: string): Promise<string> => {
     const { items } = await get<{ items: { id: string; name?: string }[] }>(path);
     const found = items.find((item) => name === undefined || item.name === name);
@@ -93,7 +107,7 @@ export async function onlineCommands(get: Get): Promise<string[]> {
   const release = "otelcol-contrib 0.163.0";
   const kinds = ["agents", "fleets", "rollouts", "releases", "artifacts", "depots", "notices", "notifications"];
   return [
-    ...kinds.map((kind) => `myrctl get ${kind} -o json`),
+    ...kinds.map((kind): CommandLine => `myrctl get ${kind} -o json`),
     "myriarch-depot status --json --config $DATA/depots/depot-1/depot.yaml",
     "myrctl fleets list --json",
     ...json(`
