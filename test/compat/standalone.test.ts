@@ -154,7 +154,11 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
 
   test("shows every stored fleet, rollout and host", async () => {
     const routes = [
-      ...["/tokens/api", "/tokens/enrollment", "/gitops/status", "/gitops/issues", "/watched/report"],
+      "/tokens/api",
+      "/tokens/enrollment",
+      "/gitops/status",
+      "/gitops/issues",
+      "/watched/report",
       ...(await list<{ name: string }>("/fleets")).map(({ name }) => `/fleets/${name}`),
       ...Object.keys(await laterRollouts()).flatMap((name) => [`/rollouts/${name}`, `/rollouts/${name}/targets`]),
       ...(await agentsOf(it))

@@ -12,7 +12,7 @@ export type IntendedBreak = {
   breaks: Partial<Record<Check, readonly string[]>>;
 };
 
-export type Differences = { unlisted: string[]; noLongerOccurring: string[] };
+type Differences = { unlisted: string[]; noLongerOccurring: string[] };
 export const AS_LISTED: Differences = { unlisted: [], noLongerOccurring: [] };
 
 export function differences(list: readonly IntendedBreak[], check: Check, found: readonly string[]): Differences {
