@@ -24,7 +24,11 @@ beforeAll(async () => {
 afterAll(() => cluster?.stop());
 
 const install = (release: string, flags = ""): Promise<string> => sh(`${installCommand(release)} ${flags}`, { cwd });
-type Rendered = { kind: string; data: Record<string, string>; spec: { selector: object; template: Pod } };
+type Rendered = {
+  kind: string;
+  data: Record<string, string>;
+  spec: { selector: object; template: Pod; replicas?: number; minReplicas?: number };
+};
 /** Runs `helm template` with these flags, and returns the objects by kind. */
 async function rendered(release: string, flags = ""): Promise<Record<string, Rendered>> {
   const text = await sh(`${installCommand(release).replace("upgrade --install", "template")} ${flags}`, { cwd });
@@ -106,6 +110,25 @@ describe("the chart", () => {
       serviceAccountName: release,
       automountServiceAccountToken: true,
     });
+  });
+
+  test.each([
+    ["replicaCount=null", 2, "10s"],
+    ["replicaCount=null,mode=statefulset", 2, "10s"],
+    ["replicaCount=1", 1, "0s"],
+    ["replicaCount=1,drainSeconds=15", 1, "15s"],
+    ["replicaCount=null,presets.clusterMetrics.enabled=true", 1, "0s"],
+    ["replicaCount=null,presets.kubernetesEvents.enabled=true", 1, "0s"],
+    ["replicaCount=null,service.enabled=false", 1, "0s"],
+    ["autoscaling.enabled=true", 2, "10s"],
+    ["autoscaling.enabled=true,autoscaling.maxReplicas=1", 1, "0s"],
+    ["mode=daemonset,podDisruptionBudget.enabled=false,service.enabled=true", undefined, "0s"],
+  ])("the values %s give %s pods, which drain for %s", async (values, pods, drainDelay) => {
+    const { ConfigMap, Deployment, StatefulSet, HorizontalPodAutoscaler } = await rendered("sized", `--set ${values}`);
+    expect(HorizontalPodAutoscaler?.spec.minReplicas ?? (Deployment ?? StatefulSet)?.spec.replicas).toBe(pods);
+    const updater = ConfigMap?.data["updater.yaml"] ?? "";
+    expect(parse(updater)).toMatchObject({ container: { readiness: { drainDelay } } });
+    expect(parseUpdaterConfig(updater, "updater.yaml")).toMatchObject({ ok: true });
   });
 
   test("an upgrade keeps the number of pods that the autoscaler chose", async () => {

@@ -103,7 +103,8 @@ remoteSamples: false
 # The supervisor's own 5 seconds are too short on a busy node.
 configApplySeconds: 20
 # How long a pod is unready before its collector stops. The readiness probe must fail within this time.
-drainSeconds: 10
+# Default: 10, or 0 if senders have no other pod: with one replica, or behind a DaemonSet's node-local Service.
+drainSeconds: null
 # At least drainSeconds plus 35, because the collector gets 30 seconds to stop.
 terminationGracePeriodSeconds: 60
 # The probes ask the updater on this port. Only their timing can be set.
@@ -112,10 +113,13 @@ readinessProbe: { periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2 }
 livenessProbe: { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
 startupProbe: {}
 
-replicaCount: 1
+# Default: 2, so that the Service stays reachable during a restart. It is 1 without a Service, and with the preset
+# clusterMetrics or kubernetesEvents. Set 1 if the pods scrape or sample traces, unless they divide that work.
+replicaCount: null
 autoscaling:
   enabled: false
-  minReplicas: 1
+  # Default: as for replicaCount.
+  minReplicas: null
   maxReplicas: 10
   targetCPUUtilizationPercentage: 80
   # Also: targetMemoryUtilizationPercentage, additionalMetrics and behavior.

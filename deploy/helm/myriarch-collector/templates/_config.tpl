@@ -58,7 +58,7 @@ updater.yaml: |
   container:
     imageDir: /usr/share/myriarch/image
     versionSource: {{ .Values.versionSource }}
-    readiness: { listen: ":{{ .Values.probePort }}", drainDelay: {{ .Values.drainSeconds }}s }
+    readiness: { listen: ":{{ .Values.probePort }}", drainDelay: {{ include "myriarch.drainSeconds" . }}s }
     {{- if .Values.fallbackConfig }}
     fallbackConfigFile: /etc/myriarch/fallback.yaml
     {{- end }}

@@ -76,11 +76,12 @@ ports.{{ $name }}.containerPort: an enabled port needs a number.
 {{- if and $v.clusterRole.rules (not $v.clusterRole.create) }}
 clusterRole.rules: set clusterRole.create to grant them.
 {{- end }}
-{{- if lt (int $v.terminationGracePeriodSeconds) (add $v.drainSeconds 35) }}
-terminationGracePeriodSeconds: set at least {{ add $v.drainSeconds 35 }}, so that the pod can drain and the collector can send its queue.
+{{- $drain := include "myriarch.drainSeconds" . | int }}
+{{- if lt (int $v.terminationGracePeriodSeconds) (add $drain 35) }}
+terminationGracePeriodSeconds: set at least {{ add $drain 35 }}, so that the pod can drain and the collector can send its queue.
 {{- end }}
 {{- $unreadyAfter := mul (($v.readinessProbe).periodSeconds | default 10) (($v.readinessProbe).failureThreshold | default 3) }}
-{{- if and $v.drainSeconds (le (int $v.drainSeconds) $unreadyAfter) }}
+{{- if and $drain (le $drain $unreadyAfter) }}
 drainSeconds: set more than the {{ $unreadyAfter }} seconds that readinessProbe needs to fail, or 0 to stop without draining.
 {{- end }}
 {{- if and (hasKey $v.podDisruptionBudget "minAvailable") (hasKey $v.podDisruptionBudget "maxUnavailable") }}

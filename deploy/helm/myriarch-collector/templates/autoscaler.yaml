@@ -7,7 +7,8 @@ metadata:
   {{- include "myriarch.metadata" . | nindent 2 }}
 spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: {{ include "myriarch.kind" . }}, name: {{ include "myriarch.fullname" . | quote }} }
-  {{- pick $scaling "minReplicas" "maxReplicas" "behavior" | toYaml | nindent 2 }}
+  minReplicas: {{ $scaling.minReplicas | default (min $scaling.maxReplicas (include "myriarch.defaultReplicas" .)) }}
+  {{- pick $scaling "maxReplicas" "behavior" | toYaml | nindent 2 }}
   metrics:
     {{- range $name, $percent := dict "cpu" $scaling.targetCPUUtilizationPercentage "memory" $scaling.targetMemoryUtilizationPercentage }}
     {{- if $percent }}

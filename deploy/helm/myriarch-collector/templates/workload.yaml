@@ -10,7 +10,7 @@ metadata:
   {{- end }}
 spec:
   {{- if and (ne $v.mode "daemonset") (not $v.autoscaling.enabled) }}
-  replicas: {{ $v.replicaCount }}
+  replicas: {{ include "myriarch.replicas" . }}
   {{- end }}
   revisionHistoryLimit: {{ $v.revisionHistoryLimit }}
   {{ eq $v.mode "deployment" | ternary "strategy" "updateStrategy" }}:
