@@ -1,9 +1,10 @@
 /** A real collector reads the rendering of an import as it reads the original, whether that was a file or its report. */
 import { execFile, spawn, type SpawnOptionsWithoutStdio } from "node:child_process";
-import { readFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { inspect, promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { WatchSnippet } from "../../src/domain/watch/snippet.ts";
 import { configWith, GO_YAML } from "../fixtures/go-yaml.ts";
 import { importTexts } from "../support/import-folder.ts";
@@ -173,8 +174,21 @@ describe.skipIf(skipPeers() !== undefined || !canCutNetwork())("watch and import
 
   it("the snippet's check of an image passes only if the collector would start", async () => {
     const without = await buildCollector({ generation: "old", version: WITHOUT_OPAMP, without: ["opamp"] });
+    const values = join(await mkdtemp(join(tmpdir(), "myriarch-values-")), "values.yaml");
+    onTestFinished(() => rm(dirname(values), { recursive: true }));
+    await writeFile(values, "mode: daemonset\n");
     const passes = async (binary: string, ...flags: string[]): Promise<boolean> => {
-      const { out } = await world.myrctl("watch", "snippet", "--for", "helm", "-o", "json", ...flags);
+      const { out } = await world.myrctl(
+        "watch",
+        "snippet",
+        "--for",
+        "helm",
+        "--config",
+        values,
+        "-o",
+        "json",
+        ...flags,
+      );
       const { command = "" } = (JSON.parse(out) as WatchSnippet).steps.at(-1) ?? {};
       // kubectl passes the words after -- to the image's collector, and exits with its code.
       const tools = `kubectl() { while [ "$1" != -- ]; do shift; done; shift; "${binary}" "$@"; }; helm() { echo changed; }`;

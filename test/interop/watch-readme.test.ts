@@ -232,7 +232,7 @@ describe.skipIf(skipPeers() !== undefined)("watching by the README's commands", 
   });
 
   it("the values for Helm configure both versions, which also start without the Secret", async () => {
-    const { content, token } = await snippetFor("--for helm");
+    const { content, token } = await snippetFor("--for helm --config - <<< 'mode: daemonset'");
     const values = parse(content) as { config: object; extraEnvs: { name: string }[] };
     for (const [index, collector] of collectors.entries()) {
       await collector.child?.stop();

@@ -9,7 +9,7 @@ export const watchSnippetRequest = z.strictObject({
     .max(128 * 1024)
     .optional()
     .describe(
-      "The collector's configuration, Helm values or resource, whose lists the snippet keeps. It is not stored.",
+      "The collector's configuration, Helm values or resource, whose lists the snippet keeps. Required for `helm` and `operator`. It is not stored.",
     ),
   collectorVersion: z
     .string()

@@ -27,12 +27,20 @@ export type SnippetBase = {
 };
 
 /** The Helm chart's default extensions, which its probes need. */
-export const CHART_EXTENSIONS = ["health_check"];
+const CHART_EXTENSIONS = ["health_check"];
 const CHART_KEYS = ["mode", "config", "alternateConfig", "presets", "image", "extraEnvs", "configMap", "command"];
+const GET_RESOURCE = "kubectl get opentelemetrycollectors.v1beta1.opentelemetry.io NAME -o yaml";
 export const RESOURCE = { apiVersion: "opentelemetry.io/v1beta1", kind: "OpenTelemetryCollector" } as const;
 
-/** `files` are in the order in which they are merged. Undefined if there are none. */
+const NEEDED = {
+  helm: "The snippet for Helm needs the release's values, because it replaces their extraEnvs and extensions. Pass the output of: helm get values RELEASE -n NAMESPACE -o yaml",
+  operator: `The snippet for the Operator needs your resource, because it replaces spec.env and the extensions. Pass the output of: ${GET_RESOURCE}`,
+};
+
+/** `files` are in the order in which they are merged. Only the snippet for a file works without any, and then sets no list. */
 export function readSnippetBase(target: SnippetTarget, files: readonly Input[]): SnippetBase | undefined {
+  // A failed command leaves an empty file, which must not be read as the chart's default values.
+  if (target !== "file" && files.every(({ text }) => text.trim() === "")) throw new ImportRefused(NEEDED[target]);
   if (files.length === 0) return undefined;
   const label = files.map((file) => file.label).join(", ");
   return { file: readConfig, helm: readValues, operator: readResource }[target](files, label);
@@ -92,7 +100,7 @@ function readResource(files: readonly Input[], label: string): SnippetBase {
   const [resource] = found;
   const [name, namespace] = ["name", "namespace"].map((key) => valueAt(resource, ["metadata", key]));
   const config = valueAt(resource, ["spec", "config"]);
-  const advice = "Save one with: kubectl get opentelemetrycollectors.v1beta1.opentelemetry.io NAME -o yaml";
+  const advice = `Save one with: ${GET_RESOURCE}`;
   if (found.length !== 1) throw new ImportRefused(`${label} has ${found.length} ${RESOURCE.kind} resources. ${advice}`);
   if (!isMap(config) || !isName(name) || (namespace !== undefined && !isName(namespace)))
     throw new ImportRefused(
@@ -112,7 +120,7 @@ function readResource(files: readonly Input[], label: string): SnippetBase {
 /** Names are checked strictly, because they are inserted into shell commands. */
 const isName = (value: unknown): value is string => typeof value === "string" && /^[a-z\d][a-z\d.-]*$/.test(value);
 
-const BY_HAND = "Request the snippet without your files, and merge it by hand.";
+const BY_HAND = "Request the snippet for a configuration file, without passing yours, and merge it by hand.";
 
 /** Undefined if the list is not set. */
 function extensionsOf(config: unknown, label: string): string[] | undefined {
@@ -122,7 +130,7 @@ function extensionsOf(config: unknown, label: string): string[] | undefined {
   if (included !== undefined)
     throw new ImportRefused(
       `${label} takes its ${included} section from a reference, and a second file would replace that whole section. ` +
-        `Write the section into ${label}, or request the snippet without your files and merge it into them by hand.`,
+        `Write the section into ${label} if you can. Otherwise: ${BY_HAND}`,
     );
   if (list === undefined || list === null) return list === null ? [] : undefined;
   if (Array.isArray(list) && list.every((id) => typeof id === "string")) return list;

@@ -32,20 +32,23 @@ export function applySteps({ target, base, isExact, isAccepted, file = "watch.ya
     `--image=${image ?? "IMAGE"} -- validate '${probeOption(isExact)}'`;
   const which = image === undefined ? " IMAGE is the one that the collector's pods run now." : "";
   const text = `${apply.text} Do that only if the image passes the check in this command, or the pods will not start.${which}`;
-  return [{ text, command: apply.command === undefined ? check : `${check} &&\n${apply.command}` }];
+  return [{ text, command: `${check} &&\n${apply.command}` }];
 }
 
 /** An image with a tag or a digest, which is safe to insert into a shell command. */
 const PINNED_IMAGE = /^\w[\w.:/@-]*:[\w.-]+$/;
 
-function applyStep(target: "helm" | "operator", resource: SnippetBase["resource"], file: string): SnippetStep {
+function applyStep(
+  target: "helm" | "operator",
+  resource: SnippetBase["resource"],
+  file: string,
+): Required<SnippetStep> {
   if (target === "helm")
     return {
       text: `Upgrade the release with the snippet, saved as ${file}, as its last values file. CURRENT is the installed version of the chart, and VALUES has all values of the release.`,
       command: `helm upgrade RELEASE open-telemetry/opentelemetry-collector --version CURRENT -n NAMESPACE -f VALUES -f ${file}`,
     };
-  if (resource === undefined) return { text: "Apply the changed resource." };
-  const { name, namespace = "NAMESPACE" } = resource;
+  const { name = "NAME", namespace = "NAMESPACE" } = resource ?? {};
   return {
     text: `Patch the resource with the snippet, saved as ${file}.`,
     command: `kubectl patch opentelemetrycollectors.v1beta1.opentelemetry.io ${name} -n ${namespace} --type merge --patch-file ${file}`,

@@ -36,7 +36,6 @@ test.each<[string, SnippetTarget, string[], string[]]>([
   ["a list", "file", ["service: {pipelines: {}, extensions: [health_check, oidc]}"], ["health_check", "oidc"]],
   ["the last list", "file", ["service: {pipelines: {}, extensions: [a]}", "service::extensions: b,c", ""], ["b", "c"]],
   ["an earlier snippet", "file", [PIPELINES, `service: {extensions: [a, ${OURS}]}`], ["a"]],
-  ["the chart's default, without values", "helm", [], ["health_check"]],
   ["the chart's default, for a release without values", "helm", ["null"], ["health_check"]],
   ["a removed default", "helm", ["config: {extensions: {health_check: null}}"], []],
   ["the last values", "helm", ["config: {service: {extensions: [a]}}", "mode: daemonset"], ["a"]],
@@ -49,8 +48,11 @@ test.each<[string, SnippetTarget, string[], string[]]>([
 
 test("without the user's files, the snippet sets no list that it cannot know, and warns", () => {
   expect(snippetOf("file", []).at("service")).toBeUndefined();
-  expect(snippetOf("operator", []).at("spec", "config", "service")).toBeUndefined();
-  for (const target of ["file", "helm", "operator"] as const) expect(snippetOf(target, []).warnings).toHaveLength(2);
+  expect(snippetOf("file", []).warnings).toHaveLength(2);
+});
+
+test.each(["helm", "operator"] as const)("there is no snippet for %s without the lists that it replaces", (target) => {
+  for (const texts of [[], ["\n"]]) expect(() => snippetOf(target, texts)).toThrow(ImportRefused);
 });
 
 test("the chart's alternateConfig has no defaults, and takes the place of config", () => {

@@ -6,7 +6,7 @@ import { RAW_REPORTS_SINCE } from "../import/inexact.ts";
 import { ImportRefused } from "../import/refused.ts";
 import { listText } from "../plural.ts";
 import { valueAt } from "../value-at.ts";
-import { CHART_EXTENSIONS, RESOURCE, type SnippetBase, type SnippetTarget } from "./snippet-base.ts";
+import { RESOURCE, type SnippetBase, type SnippetTarget } from "./snippet-base.ts";
 import { applySteps, type SnippetStep } from "./snippet-steps.ts";
 import { supportOfPods, UNKNOWN, type Support } from "./snippet-support.ts";
 
@@ -52,11 +52,7 @@ const POD_ENV = [
   ...POD_FIELDS.map(([, name, fieldPath]) => ({ name, valueFrom: { fieldRef: { fieldPath } } })),
 ];
 
-const WITHOUT_FILES: Record<SnippetTarget, string> = {
-  file: `This only defines the extension. Add ${WATCH_EXTENSION} to your own service.extensions list.`,
-  helm: "Helm replaces lists. If your values set config.service.extensions or extraEnvs, copy their entries into this file.",
-  operator: `Merge this into your resource by hand: append to spec.env, and add ${WATCH_EXTENSION} to service.extensions.`,
-};
+const WITHOUT_FILES = `This only defines the extension. Add ${WATCH_EXTENSION} to your own service.extensions list.`;
 
 /** YAML 1.1, so that Helm and kubectl read a copied value such as "on" as a string. */
 const yamlOf = (data: unknown): string =>
@@ -73,7 +69,7 @@ export function watchSnippet(request: SnippetRequest, token = TOKEN_PLACEHOLDER)
   const steps = applySteps({ target, base, isExact, isAccepted, file: request.file });
   const note =
     base === undefined
-      ? WITHOUT_FILES[target]
+      ? WITHOUT_FILES
       : `This replaces ${target === "file" ? "your service.extensions" : "your lists of extensions and variables"}, so repeat later changes here.`;
   const comments = [
     "Lets Myriarch watch this collector. Myriarch cannot change it.",
@@ -119,7 +115,7 @@ function refuseUnsupported({ subject, extension, rawConfig }: Support, isExact: 
 }
 
 function bodyOf({ target, server, base, instanceUid }: SnippetRequest, token: string, isExact: boolean): object {
-  const kept = base?.extensions ?? (target === "helm" ? CHART_EXTENSIONS : undefined);
+  const kept = base?.extensions;
   const config = {
     extensions: {
       [WATCH_EXTENSION]: {
@@ -165,7 +161,7 @@ function extensionOf({ url, ca, mayBePublic }: SnippetRequest["server"], token: 
 }
 
 function warningsOf({ target, server, base }: SnippetRequest): string[] {
-  const warnings = base === undefined ? [WITHOUT_FILES[target]] : [];
+  const warnings = base === undefined ? [WITHOUT_FILES] : [];
   const literals = literalVariables(base);
   if (literals.length > 0)
     warnings.push(

@@ -44,7 +44,7 @@ it("creates a watch-only token, and can use it again", async () => {
 
   const before = await countTokens();
   await writeFile(join(folder, "watch"), `${token}\n`);
-  const helm = await run("--for helm --watch-token-file FOLDER/watch");
+  const helm = await run("--for helm --config - --watch-token-file FOLDER/watch", "mode: daemonset");
   expect([helm.code, tokenIn(helm.out), tokenIn(helm.err), await countTokens()]).toEqual([0, "", token, before]);
 });
 
@@ -85,6 +85,8 @@ it.each([
 
 it.each([
   ["--config FOLDER/missing", "", "ENOENT"],
+  ["--for helm", "", "--config"],
+  ["--for operator", "", "--config"],
   ["--for helm --config -", "", "empty"],
   ["--for operator --config -", CONFIG, "OpenTelemetryCollector"],
   ["--collector FOLDER/missing", "", "ENOENT"],
@@ -117,6 +119,7 @@ it("the endpoint keeps the given extensions, names bad input, and logs none of i
   });
   expect((await post({ collectorVersion: "0.161.0", rawConfig: false })).json()).toMatchObject({ isExact: false });
   expect((await post({ for: "helm", config: CONFIG })).json()).toMatchObject({ status: 400, code: "invalid_request" });
+  expect((await post({ for: "helm", config: "" })).json()).toMatchObject({ status: 400, code: "invalid_request" });
   expect((await post({}, "operator")).statusCode).toBe(403);
   expect(api.log.filter((line) => line.includes("planted"))).toEqual([]);
 });

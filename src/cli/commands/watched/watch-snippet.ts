@@ -30,7 +30,8 @@ type Options = {
 
 const HELP = `
 The snippet goes to --out or standard output, and the next steps to standard error. For Kubernetes, the token is only in
-those steps. A snippet replaces your list of extensions, so pass --config to keep its entries.
+those steps. A snippet replaces your list of extensions, so pass --config to keep its entries. Helm and the
+Operator require it.
 
 An import needs the exact report: the configuration as written. Old collectors do not start with that setting, so the
 snippet has it only if --collector, --collector-version or the image's tag shows that the collector supports it. Secrets
@@ -73,6 +74,10 @@ export function addWatchSnippet(watch: Command, context: Context): void {
 
 async function printSnippet(context: Context, options: Options, globals: Globals): Promise<void> {
   if (options.out !== undefined) await refuseOtherFile(options.out);
+  if (options.for !== "file" && options.config === undefined)
+    throw new UsageError(
+      `--for ${options.for} requires --config, so that the snippet keeps your variables and extensions. See the examples in --help.`,
+    );
   const base = readSnippetBase(options.for, await readFiles(options.config ?? [], context));
   const given = await readGivenToken(options);
   const labels = Object.fromEntries((options.label ?? []).map(readLabel));
@@ -155,7 +160,7 @@ async function readFiles(files: readonly string[], context: Context): Promise<In
   const read = async (file: string): Promise<Input> => {
     if (file !== "-") return { label: file, text: await readText(file.replace(/^file:/, "")) };
     const text = await context.input();
-    // Empty input usually means that the piped command failed. It must not be read as the chart's default values.
+    // Empty input usually means that the piped command failed.
     if (text.trim() === "") throw new Error("standard input is empty");
     return { label: "standard input", text };
   };

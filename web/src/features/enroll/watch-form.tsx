@@ -48,8 +48,9 @@ export function WatchForm({ onSent, onCancel }: Props) {
         </select>
       </label>
       <label>
-        {TARGETS[target].field} (recommended)
-        <textarea name="config" rows={4} spellCheck={false} autoComplete="off" />
+        {TARGETS[target].field}
+        {target === "file" && " (recommended)"}
+        <textarea name="config" rows={4} required={target !== "file"} spellCheck={false} autoComplete="off" />
         <span className="muted small">
           Paste it, so that the snippet keeps your extensions and variables. The server does not store it.
         </span>
