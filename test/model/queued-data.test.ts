@@ -14,7 +14,7 @@ import { getRollout } from "../../src/store/rollout/rollouts.ts";
 let database: Database;
 let world: World;
 useDatabase((it) => (database = it));
-const { count } = helpersOf(() => world);
+const { count, accept } = helpersOf(() => world);
 const NEW = { batch: 102 };
 
 beforeEach(async () => {
@@ -49,8 +49,14 @@ test("hosts are changed once their queues have drained", async () => {
   }
 });
 
-test("the wait ends after 30 minutes, and the rollout and the host report the lost queue", async () => {
+async function giveUpQueues(): Promise<void> {
   for (let at = 0; at < 3; at += 1) await world.wait(11);
+  expect([world.newest?.holds.data_flow?.flow, count(NEW)]).toEqual(["queued_data", 0]);
+  await accept("resume");
+}
+
+test("after a resume, the rollout and the host report the lost queue", async () => {
+  await giveUpQueues();
   expect(count(NEW)).toBeGreaterThan(0);
   await world.wait(1);
   const changed = world.hosts.filter(({ config }) => config?.batch === NEW.batch);
@@ -126,7 +132,7 @@ test("skipped lines count for each rollout that restarted the host between two r
 });
 
 test("skipped lines are added once to a lost queue, which stays when they are repeated", async () => {
-  for (let at = 0; at < 3; at += 1) await world.wait(11);
+  await giveUpQueues();
   await world.wait(1);
   const host = must(world.hosts.find(({ config }) => config?.batch === NEW.batch));
   const lost = async () =>

@@ -48,6 +48,13 @@ export function queueState(it: Queue): "idle" | "flowing" | "behind" | "stalled"
 /** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
 export const hasQueuedData = (it: Queue): boolean => isStalled(it) || exceedsInFlight(it);
 
+/** It sends, and more data waits, whether or not it also gives some up. */
+export const isBehind = (it: Queue): boolean => it.sent > 0 && isLong(it);
+
+/** Data waits for the backend. An exporter that gives up its oldest requests, or refuses new ones, still has the others. */
+export const hasBacklog = (it: Queue): boolean =>
+  isBehind(it) || (isStalled(it) && (it.failed === 0 || waitsForBackend(it)));
+
 /** For a single reading, which does not show whether the queue moves. */
 export const waitsForBackend = (it: Size): boolean => !isEmpty(it) && it.isBatching !== true;
 

@@ -93,9 +93,15 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
     };
   const flow = holds.length === 1 ? shown.data_flow?.flow : undefined;
   if (flow === "outage") return { what, ...DURING_OUTAGE };
-  if (flow === "undrained" || flow === "queue_full") {
+  if (flow === "adoption")
+    return {
+      what,
+      ...ADOPTION,
+      todo: `${KEEP_COMPONENTS}; to accept the loss, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`,
+    };
+  if (flow === "undrained" || flow === "queue_full" || flow === "queued_data") {
     const todo = `repair the backend if it is still slow or down, and wait; to give up the data, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
-    return { what, ...(flow === "queue_full" ? FULL_QUEUE : STRANDED_QUEUE), todo };
+    return { what, ...{ undrained: STRANDED_QUEUE, queue_full: FULL_QUEUE, queued_data: QUEUED_DATA }[flow], todo };
   }
   if (flow === "closed_endpoint") {
     const todo = `open the endpoint in the next fleet, which lifts the hold; to send there anyway, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
@@ -264,12 +270,16 @@ function ofArtifact({ host, rollout: { artifacts = null } }: Situation): Cause {
 }
 
 const QUEUED_DATA: Omit<Explained, "what"> = {
-  next: {
-    what: "the host gets the offer once its queue drains or its exports fail, and within 30 minutes",
-    atMs: null,
-  },
+  next: { what: "the host gets the offer once its queue has drained", atMs: null },
   waitsFor: "host",
-  todo: "check why the backend is slow or down; a rollback, or a commit that changes the exporter's destination or credentials, does not wait",
+  todo: "check why the backend is slow or down; a rollback, or a commit that changes the exporter's destination or credentials, does not wait; within 30 minutes, a rollout with only such hosts left is held, and resume with a reason gives up the data",
+};
+
+const KEEP_COMPONENTS = "import the host's configuration with myrctl import, or add these components to its fleet";
+const ADOPTION: Omit<Explained, "what"> = {
+  next: null,
+  waitsFor: "person",
+  todo: `${KEEP_COMPONENTS}; once only such hosts are left, the rollout is held, and resume with a reason accepts the loss`,
 };
 
 const STRANDED_QUEUE: Omit<Explained, "what"> = {
@@ -288,6 +298,7 @@ const FULL_QUEUE: Omit<Explained, "what"> = {
 export function ofAdmission({ admission }: Situation): Cause {
   if (admission?.is !== "waits" || admission.code === "slot") return undefined;
   if (admission.code === "queued_data") return { what: admission.message, ...QUEUED_DATA };
+  if (admission.code === "adoption") return { what: admission.message, ...ADOPTION };
   if (admission.code === "full_queue") return { what: admission.message, ...FULL_QUEUE };
   if (admission.code === "stranded_queue") return { what: admission.message, ...STRANDED_QUEUE };
   return {

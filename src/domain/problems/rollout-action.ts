@@ -13,6 +13,10 @@ const FOR_FLOW: Partial<Record<FlowCause, string>> = {
   no_evidence: "send some traffic through the changed hosts, or check in your backend that their data arrives",
   blind: "check in your backend that the data arrives, and resume only if it does",
   undrained: "wait until the queue has drained; check its backend if that takes long",
+  queued_data:
+    "repair the backend if it is still slow or down, and wait; the rollout continues once the queue has drained",
+  adoption:
+    "import the host's configuration with myrctl import, or add these components to its fleet; if the loss is intended, resume with a reason",
   queue_full:
     "repair the backend if it is still slow or down, and wait; the rollout continues once the queue has room and the log receiver has retried",
   closed_endpoint: "make the next fleet receive at the new endpoint too; the rollout then continues",

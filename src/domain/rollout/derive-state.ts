@@ -159,6 +159,8 @@ const RECOVERIES: Record<Lack, string> = {
 
 const FLOW_RECOVERIES = new Map<string | undefined, string>([
   ["undrained", "the queue drains, or "],
+  ["queued_data", "the queue drains, or "],
+  ["adoption", "Git keeps these components for the host, or "],
   ["queue_full", "the queue takes the lines, or "],
   ["closed_endpoint", "the next fleet receives at the new endpoint, or "],
 ]);

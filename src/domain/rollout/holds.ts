@@ -26,6 +26,8 @@ export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
  * `service`: a host has lost a service.
  * `undrained`: the change abandons a queue on disk that may still have data. `queue_in_use`: one that still has an input.
  * `queue_full`: a restart would drop the log lines that wait for room in a queue on disk.
+ * `queued_data`: a restart would discard a queue in memory. `adoption`: a fleet's first configuration removes a
+ * component with traffic from a host.
  * `closed_endpoint`: the next fleet does not receive at an exporter's new endpoint yet.
  */
 export type FlowCause =
@@ -39,6 +41,8 @@ export type FlowCause =
   | "undrained"
   | "queue_in_use"
   | "queue_full"
+  | "queued_data"
+  | "adoption"
   | "closed_endpoint"
   | "unanswered"
   | "service"
@@ -47,9 +51,16 @@ export type FlowCause =
 export const isForLoss = (cause: FlowCause | undefined): boolean => cause === "loss" || cause === "service";
 /** These holds come before a host is changed, so `resume` confirms what the change removes, and overrides no check. */
 export const asksToConfirm = (cause: FlowCause | undefined): boolean => cause === "removal" || isPremature(cause);
-/** The same change loses nothing once a queue has drained, or a port is open. */
-export const isPremature = (cause: FlowCause | undefined): boolean =>
-  cause === "undrained" || cause === "queue_in_use" || cause === "queue_full" || cause === "closed_endpoint";
+const PREMATURE: readonly (FlowCause | undefined)[] = [
+  "undrained",
+  "queue_in_use",
+  "queue_full",
+  "queued_data",
+  "adoption",
+  "closed_endpoint",
+];
+/** These holds are for the present state of some hosts, such as a queue or a closed port, and not for the change. */
+export const isPremature = (cause: FlowCause | undefined): boolean => PREMATURE.includes(cause);
 /** Who did something, when and why. */
 export type Attribution = { at: string; by: string; reason: string };
 

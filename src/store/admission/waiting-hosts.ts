@@ -8,11 +8,11 @@ import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/data-
 import { BASELINE_MS } from "../../domain/data-flow/gate/baseline.ts";
 import type { Direction } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
-import { congestionOf, strandingOf } from "../data-flow/stranded-queues.ts";
+import { adoptionOf, congestionOf, queueingOf, strandingOf } from "../data-flow/stranded-queues.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET, type WaveScope, hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
-import { awaitedBacklog, type Exemptions } from "../../domain/data-flow/gate/await-queue.ts";
+import { awaitedBacklog, type Queueing } from "../../domain/data-flow/gate/await-queue.ts";
 
 export type WaitingHost = HostReadiness & { host: string; intent: Intent | null; direction: Direction };
 /** With `isOrdered`, hosts are returned in offer order, which requires sorting the entire wave. */
@@ -67,9 +67,7 @@ const factsOf = (pending: string): string => `
         'isUnavailable', (select rates is null from flow_hosts where host = x.host) is true,
         'oldest', (select jsonb_build_object('atMs', ${msOf("at")}, 'report', report) from flow_samples
           where host = x.host and at > $3::timestamptz - interval '${BASELINE_MS} ms' order by at limit 1)) end as flow,
-         (select jsonb_build_object('atMs', ${msOf("at")}, 'sinceMs', ${msOf("coalesce(stalled_since, behind_since)")}, 'report', report,
-             'exempt', (select jsonb_build_object('redirected', redirected, 'persistent', persistent) from queue_exemptions where fleet = $1 and n = $2 and n > 0))
-           from flow_hosts where host = x.host and (delivery = 'stalled' or behind_since is not null)) as stall,
+      ${queueingOf("x")} as queueing, ${adoptionOf("x")} as adoption,
       ${strandingOf("x")} as stranding, ${congestionOf("x")} as congestion
     from (${pending}) x join agents c on c.uid = x.host
       cross join lateral (select x.first_config and (c.receives_data or ${HIDES_CONFIG} and (select delivery = 'delivering'
@@ -86,7 +84,7 @@ const orderOf = ({ direction }: WaveScope): string =>
 
 type Sample = { atMs: number; report: string };
 type Row = Omit<WaitingHost, "flow" | "backlog"> & {
-  stall: (Sample & { sinceMs: number; exempt: Exemptions | null }) | null;
+  queueing: Queueing | null;
   flow: (Pick<BaselineFacts, "reportedMs" | "isUnavailable"> & { oldest: Sample | null }) | null;
 };
 
@@ -153,12 +151,8 @@ const parametersOf = ({ fleet, n, policy }: RolloutRow, now: Date): unknown[] =>
   policy.failureDomain !== undefined,
 ];
 
-function withPolicy({ stall, ...it }: Row, { policy: { dataFlow } }: RolloutRow): WaitingHost {
-  const report = stall === null ? undefined : decodeReport(stall.report);
-  const backlog =
-    stall === null || report === undefined
-      ? null
-      : awaitedBacklog({ ...stall, latest: { ...report, atMs: stall.atMs } }, dataFlow);
+function withPolicy({ queueing, ...it }: Row, { policy: { dataFlow } }: RolloutRow): WaitingHost {
+  const backlog = awaitedBacklog(queueing);
   if (dataFlow === undefined || it.flow === null) return { ...it, flow: null, backlog };
   const { oldest, ...latest } = it.flow;
   const { windowMs, maxWaitMs } = dataFlow;

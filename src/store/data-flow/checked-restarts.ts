@@ -1,8 +1,10 @@
 /**
  * A rollout starts from a sample of its configurations, and a catch-up from none. So each distinct change is also
- * checked for stored state, merged series and closed endpoints before its first offer.
+ * checked for stored state, queues in memory, merged series and closed endpoints before its first offer.
  */
 import { setImmediate } from "node:timers/promises";
+import { exemptionsOfAdoption, removedByAdoption, type Removed } from "../../domain/data-flow/gate/adoption.ts";
+import { exemptionsOf, type Exemptions } from "../../domain/data-flow/gate/await-queue.ts";
 import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
 import { abandonedByAdoption, shapeOfChange } from "../../domain/data-flow/gate/restart-effects.ts";
 import { offsetsOf, queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
@@ -21,36 +23,52 @@ import { readNetwork, type Network } from "./linked-hosts.ts";
 
 /** Decrypts and parses an effective configuration. Undefined if it is unreadable. */
 export type EffectiveReader = (sealed: Buffer) => unknown;
-type Restart = { host: string; running: string; offered: string };
+/** `hasMoved`: a catch-up replaces the configuration that another fleet has sent. */
+type Restart = { host: string; running: string; offered: string; hasMoved: boolean };
 
-/**
- * SQL for the hash of what collector `c` runs: a stored configuration, or else its effective one. Null if that is
- * unknown, or if a catch-up only takes a change back, which must not wait.
- */
-export const runningOf = (target: string): string => `case when $2::int > 0 or (select true from rollouts ur
+/** SQL condition for a row `fh` of `flow_hosts`, as in the index `flow_hosts_queueing`. */
+export const IS_QUEUEING = "(fh.stalled_since is not null or fh.behind_since is not null)";
+
+/** SQL condition: a catch-up only takes a change back from collector `c`, which must not wait. */
+export const takesBack = (target: string): string => `($2::int = 0 and (select true from rollouts ur
       cross join lateral (select * from targets where (fleet, n, host) = (ur.fleet, ur.n, c.uid) offset 0) ut
       where ur.fleet = $1 and ur.n > 0 and (ur.is_revert or ur.state <> 'succeeded')
         and (ur.is_revert and ut.from_config_hash = c.remote_config_hash
         or ut.to_config_hash = c.remote_config_hash and ur.state <> 'succeeded'
-          and ${target}.to_config_hash in (ut.back_config_hash, ut.from_config_hash)) limit 1) is null
+          and ${target}.to_config_hash in (ut.back_config_hash, ut.from_config_hash)) limit 1) is not null)`;
+
+/**
+ * SQL for the hash of what collector `c` runs: a stored configuration, or else its effective one. Null if that is
+ * unknown, or with `takesBack`.
+ */
+export const runningOf = (target: string): string => `case when not ${takesBack(target)}
     then coalesce((select hash from configs where hash = case when c.remote_config_status = ${CONFIG_STATUS.failed}
         then c.applied_config_hash else c.remote_config_hash end),
       case when c.receives_data then sha256(c.effective_config) end) end`;
 
-/** The distinct changes of these hosts that still need the check. Without the gate, only exporters' state holds a host. */
+const HAS_MOVED = `$2 = 0 and (select a.fleet from attempts a where a.host = c.uid and (a.phase = 'succeeded') is true
+  order by a.finished_at desc limit 1) <> $1`;
+
+/**
+ * The distinct changes of these hosts that still need the check. Without streams, only exporters' state and queues hold
+ * a host, and the first configuration from its fleet. A new version alone matters only for a queue in memory.
+ */
 export async function findUncheckedRestarts(db: Db, row: RolloutRow, hosts: readonly string[]): Promise<Restart[]> {
   if (hosts.length === 0 || row.isRevert) return [];
   const { rows } = await db.query<Restart>(
-    `select host, encode(running, 'hex') as running, encode(offered, 'hex') as offered
-       from (select distinct on (2, 3) h.host, ${runningOf("t")} as running, t.to_config_hash as offered
-           from unnest($3::uuid[]) h(host)
-             cross join lateral (select to_config_hash from targets where (fleet, n, host) = ($1, $2, h.host) offset 0) t
-             cross join lateral (select * from agents where uid = h.host offset 0) c
-          where t.to_config_hash is not null offset 0) p
-      where running <> offered
-        and (select awaited is null or exists (${STILL_AWAITED})
+    `select host, encode(running, 'hex') as running, encode(offered, 'hex') as offered, has_moved as "hasMoved"
+       from (select distinct on (2, 3) host, running, coalesce(offered, running) as offered, is_queueing, has_moved
+           from (select h.host, ${runningOf("t")} as running, t.to_config_hash as offered, q.is_queueing, (${HAS_MOVED}) is true as has_moved
+               from unnest($3::uuid[]) h(host)
+                 cross join lateral (select to_config_hash from targets where (fleet, n, host) = ($1, $2, h.host) offset 0) t
+                 cross join lateral (select * from agents where uid = h.host offset 0) c
+                 cross join lateral (select (select ${IS_QUEUEING} from flow_hosts fh where fh.host = h.host) is true as is_queueing) q
+              where t.to_config_hash is not null or q.is_queueing offset 0) x
+          where running is not null order by 2, 3, is_queueing desc, has_moved desc offset 0) p
+      where (running <> offered or is_queueing)
+        and (select exempt is not null and (awaited is null or exists (${STILL_AWAITED}))
           from checked_restarts where (fleet, n, running, offered) = ($1, $2, p.running, p.offered)) is not true
-        and ($4 or (select position('storage'::bytea in body) + position('wal'::bytea in body) > 0
+        and ($4 or is_queueing or has_moved or (select position('storage'::bytea in body) + position('wal'::bytea in body) > 0
           from configs where hash = p.running) is not false)`,
     [row.fleet, row.n, hosts, hasStreams(row)],
   );
@@ -58,28 +76,41 @@ export async function findUncheckedRestarts(db: Db, row: RolloutRow, hosts: read
 }
 
 type Texts = Restart & { before: Buffer | null; sealed: Buffer | null; after: Buffer | null };
+type Effects = { change: FlowChange; exempt: Exemptions; removed: Removed[] };
+const UNKNOWN: Effects = { change: UNKNOWN_CHANGE, exempt: exemptionsOf([]), removed: [] };
 
-function adoptionOf(sealed: Buffer, after: Buffer, readEffective: EffectiveReader | undefined): FlowChange {
+function effectsOfAdoption({ sealed, after, running, offered }: Texts, readEffective?: EffectiveReader): Effects {
   try {
-    const effective = readEffective?.(sealed);
-    if (effective === undefined) return UNKNOWN_CHANGE;
-    return { ...UNKNOWN_CHANGE, abandoned: abandonedByAdoption(effective, parseRendered(after.toString())) };
+    const effective = sealed === null ? undefined : readEffective?.(sealed);
+    const next = running === offered ? effective : after && parseRendered(after.toString());
+    if (effective === undefined || next === null) return UNKNOWN;
+    return {
+      change: { ...UNKNOWN_CHANGE, abandoned: abandonedByAdoption(effective, next) },
+      exempt: exemptionsOfAdoption(effective, next),
+      removed: removedByAdoption(effective, next),
+    };
   } catch {
     // One host's malformed report must not fail the offers of all others.
-    return UNKNOWN_CHANGE;
+    return UNKNOWN;
   }
 }
 
-function createChangeReader(readEffective: EffectiveReader | undefined): (it: Texts) => FlowChange {
-  const known = new Map<string, FlowChange>();
-  const topology = (body: Buffer) => topologyOf(parseRendered(body.toString()));
-  return ({ before, sealed, after }) => {
-    if (after === null) return UNKNOWN_CHANGE;
-    if (before === null) return sealed === null ? UNKNOWN_CHANGE : adoptionOf(sealed, after, readEffective);
-    const shape = shapeOfChange(before.toString(), after.toString());
-    const change = known.get(shape) ?? changeBetween(topology(before), topology(after), true);
-    known.set(shape, change);
-    return change;
+function effectsOfChange(texts: readonly string[], hasMoved: boolean): Effects {
+  const [before, after] = texts.map((it) => parseRendered(it));
+  const change = changeBetween(topologyOf(before), topologyOf(after), true);
+  return { change, exempt: exemptionsOf([change]), removed: hasMoved ? removedByAdoption(before, after) : [] };
+}
+
+function createEffectsReader(readEffective: EffectiveReader | undefined): (it: Texts) => Effects {
+  const known = new Map<string, Effects>();
+  return (it) => {
+    if (it.before === null) return effectsOfAdoption(it, readEffective);
+    if (it.after === null) return UNKNOWN;
+    const texts = [it.before.toString(), it.after.toString()] as const;
+    const shape = `${it.hasMoved} ${shapeOfChange(...texts)}`;
+    const effects = known.get(shape) ?? effectsOfChange(texts, it.hasMoved);
+    known.set(shape, effects);
+    return effects;
   };
 }
 
@@ -112,32 +143,38 @@ export async function checkRestarts(
   const { rows } = await db.query<Texts>(
     `select x.*, b.before, (select body from configs where hash = decode(x.offered, 'hex')) as after,
         (select effective_config from agents where uid = x.host and b.before is null) as sealed
-       from jsonb_to_recordset($1) x(host uuid, running text, offered text)
+       from jsonb_to_recordset($1) x(host uuid, running text, offered text, "hasMoved" boolean)
          cross join lateral (select (select body from configs where hash = decode(x.running, 'hex')) as before) b`,
     [jsonb(await findUncheckedRestarts(db, row, hosts))],
   );
-  const [changeOf, changes] = [createChangeReader(readEffective), [] as FlowChange[]];
+  const [effectsOf, effects] = [createEffectsReader(readEffective), [] as Effects[]];
   for (const it of rows) {
-    changes.push(changeOf(it));
+    effects.push(effectsOf(it));
     await setImmediate();
   }
+  const changes = effects.map(({ change }) => change);
   const gated = hasStreams(row) ? rows : [];
   const awaited = await awaitedBy(db, new Map(gated.map((it, at) => [changes[at] ?? UNKNOWN_CHANGE, it])));
   const checked = rows.map(({ running, offered, before }, at) => {
-    const abandoned = changes[at]?.abandoned ?? [];
-    const offsets = before === null && row.policy.dataFlow !== undefined ? offsetsOf(running, abandoned) : [];
+    const { change, exempt, removed } = effects[at] ?? UNKNOWN;
+    const [abandoned, isGated] = [change.abandoned ?? [], row.policy.dataFlow !== undefined];
+    const offsets = before === null && isGated ? offsetsOf(running, abandoned) : [];
     return {
       running,
       offered,
       queues: [...queuesOf([{ config: running, abandoned }]), ...offsets],
-      awaited: awaited.get(changes[at] ?? UNKNOWN_CHANGE),
+      awaited: awaited.get(change),
+      exempt,
+      removed: isGated && removed.length > 0 ? removed : undefined,
     };
   });
   const streams = streamsOf(hasStreams(row) ? [...new Set(changes)] : []);
   await db.query(
-    `with checked as (insert into checked_restarts select $1, $2, decode(running, 'hex'), decode(offered, 'hex'), queues, awaited
-           from jsonb_to_recordset($3) x(running text, offered text, queues jsonb, awaited jsonb)
-         on conflict (fleet, n, running, offered) do update set awaited = excluded.awaited returning queues),
+    `with checked as (insert into checked_restarts (fleet, n, running, offered, queues, awaited, exempt, removed)
+         select $1, $2, decode(running, 'hex'), decode(offered, 'hex'), queues, awaited, exempt, removed
+           from jsonb_to_recordset($3) x(running text, offered text, queues jsonb, awaited jsonb, exempt jsonb, removed jsonb)
+         on conflict (fleet, n, running, offered) do update set awaited = excluded.awaited, exempt = excluded.exempt,
+           removed = excluded.removed returning queues),
        marked as (insert into queue_exemptions as q (fleet, n, redirected, persistent, stranded)
          select $1, $2, '{}', '{}', '[]' where exists (select from checked where queues <> '[]')
          on conflict (fleet, n) do update set stranded = '[]' where q.stranded is null)
@@ -151,4 +188,14 @@ export async function checkRestarts(
       jsonb(streams.filter((it) => (it.side === "in" ? it.abandons : (it.merges ?? it.splits)) !== undefined)),
     ],
   );
+}
+
+/** What this configuration removes from the rollout's adopted hosts. */
+export async function readRemoved(db: Db, { fleet, n }: RolloutRow, offered: string): Promise<Removed[]> {
+  const { rows } = await db.query<{ it: Removed }>(
+    `select distinct on (it->'what', it->'signal', it->'id') it from checked_restarts, jsonb_array_elements(removed) it
+      where fleet = $1 and n = $2 and removed is not null and offered = decode($3, 'hex')`,
+    [fleet, n, offered],
+  );
+  return rows.map(({ it }) => it);
 }

@@ -2,7 +2,7 @@
 import { SILENCE, type Quiet } from "../../domain/data-flow/delivery/host-silence.ts";
 import { estimateUnmeasured, type FleetSample } from "../../domain/data-flow/delivery/minute-sums.ts";
 import { sumOf } from "../../domain/data-flow/ledger.ts";
-import { hasQueuedData, queueState } from "../../domain/data-flow/queue.ts";
+import { hasQueuedData, isBehind } from "../../domain/data-flow/queue.ts";
 import { deliveryOf, findInReport, hasTraffic, type Reported } from "../../domain/data-flow/rules/reports.ts";
 import { OUTCOMES, signalRates } from "../../domain/data-flow/rates.ts";
 import { trafficKeys } from "../../domain/data-flow/streams.ts";
@@ -205,9 +205,7 @@ function columnsOf(reports: readonly ReceivedFlow[]): (Buffer | string)[] {
     floatArray(
       reports.map(({ report }, at) => ("unavailable" in report || hasTraffic(found[at] ?? []) ? 0 : report.windowMs)),
     ),
-    booleanArray(
-      reports.map(({ report }) => "exporters" in report && report.exporters.some((it) => queueState(it) === "behind")),
-    ),
+    booleanArray(reports.map(({ report }) => "exporters" in report && report.exporters.some(isBehind))),
     booleanArray(
       reports.map(
         ({ report }) => "exporters" in report && report.exporters.some((it) => hasQueuedData(it) || it.delaysLines),

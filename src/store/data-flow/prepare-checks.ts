@@ -2,6 +2,7 @@
  * Gives each due check its change and its linked hosts. A check reads the configurations when it first runs, because its
  * offer was made under the rollout's lock.
  */
+import { withRemoved } from "../../domain/data-flow/gate/adoption.ts";
 import { hadTraffic, type Baseline } from "../../domain/data-flow/gate/baseline.ts";
 import { chooseSharers } from "../../domain/data-flow/gate/choose-sharers.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
@@ -15,6 +16,7 @@ import {
 } from "../../domain/data-flow/gate/next-hosts.ts";
 import { withSharedBaseline, type Sharer } from "../../domain/data-flow/rules/shared-sources.ts";
 import type { Pool } from "../database.ts";
+import { readRemoved } from "./checked-restarts.ts";
 import { readFlowChanges } from "./flow-changes.ts";
 import type { DueCheck } from "./flow-checks.ts";
 import { readEnds, readFlowSamples } from "./flow-reports.ts";
@@ -70,6 +72,9 @@ export async function prepareChecks(
     sharers: [],
   }));
   const fresh = all.filter(({ from }) => from.change === null);
+  for (const it of fresh)
+    if (configBefore(it.from) === null && it.from.config !== null)
+      it.change = withRemoved(it.change, await readRemoved(pool, row, it.from.config));
   await omitSentQueues(pool, fresh);
   await addSharers(
     pool,

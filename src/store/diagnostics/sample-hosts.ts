@@ -63,8 +63,7 @@ export async function readSamplingFacts(db: Db, fleet: string, host: string, now
   );
   const { stall = null, fullReport = null, isConnected = false, isBusy = false, updatedBy = [] } = rows[0] ?? {};
   const report = stall && decodeReport(stall.report);
-  // No change is waiting, so the wait for a queue has no limit.
-  const backlog = stall && report ? backlogOf({ ...report, atMs: stall.atMs }, stall.sinceMs, Infinity) : null;
+  const backlog = stall && report ? backlogOf({ ...report, atMs: stall.atMs }, stall.sinceMs) : null;
   const congestion = fullReport === null ? null : { report: fullReport, redirected: [], allowances: [] };
   const catchUp = await readRollout(db, fleet, 0);
   const windows = catchUp === undefined ? [] : gateBlockers(await readWindowGate(db, catchUp, now));

@@ -1,22 +1,22 @@
-/** A restart empties a queue in memory, so a host waits for its backend first. */
-import { FLOW_TIMING, type LatestFlow } from "../summary.ts";
+/** A restart empties a queue in memory, so a host waits for its backend first, with or without the gate. */
+import { FLOW_TIMING, type LatestFlow, type Signal } from "../summary.ts";
 import { streamKey } from "../streams.ts";
+import { decodeReport } from "../wire.ts";
 import type { FlowChange } from "./flow-change.ts";
-import type { FlowPolicy } from "./flow-policy.ts";
-import { queueState } from "../queue.ts";
+import { allowanceFor, type Allowance, type FlowPolicy } from "./flow-policy.ts";
+import { hasBacklog } from "../queue.ts";
+import type { Undrained } from "./stranded-queues.ts";
 import { LONGEST_WAIT_MS, rareWaitMs } from "./timing.ts";
 
-/** `streams`: the keys of the exporters' streams that wait. The host waits no longer than `untilMs`. */
-export type Backlog = { streams: string[]; untilMs: number };
+/** `ageMs`: how long the host has been queueing. After `untilMs`, its report is too old to wait for. */
+export type Backlog = { queues: { signal: Signal; id: string }[]; ageMs: number; untilMs: number };
 
-/** An exporter that has begun to give up data loses its queue anyway. `sinceMs`: when the host began to queue. */
-export function backlogOf(latest: LatestFlow, sinceMs: number, waitMs: number): Backlog | null {
-  if ("unavailable" in latest || latest.atMs - sinceMs + latest.windowMs < FLOW_TIMING.inFlightMs) return null;
-  const streams = latest.exporters.flatMap((it) =>
-    ["stalled", "behind"].includes(queueState(it)) ? streamKey("out", it.signal, it.id) : [],
-  );
-  const untilMs = Math.min(sinceMs + waitMs, latest.atMs + FLOW_TIMING.staleAfterMs);
-  return streams.length === 0 ? null : { streams, untilMs };
+/** `sinceMs`: when the host began to queue. */
+export function backlogOf(latest: LatestFlow, sinceMs: number): Backlog | null {
+  const ageMs = latest.atMs - sinceMs;
+  if ("unavailable" in latest || ageMs + latest.windowMs < FLOW_TIMING.inFlightMs) return null;
+  const queues = latest.exporters.filter(hasBacklog).map(({ signal, id }) => ({ signal, id }));
+  return queues.length === 0 ? null : { queues, ageMs, untilMs: latest.atMs + FLOW_TIMING.staleAfterMs };
 }
 
 /**
@@ -37,22 +37,35 @@ export function exemptionsOf(changes: readonly FlowChange[]): Exemptions {
   };
 }
 
-/** `exempt` is null if the change is not known, as in a catch-up. */
-export type Queueing = { latest: LatestFlow; sinceMs: number; exempt: Exemptions | null };
+/** `report` is encoded. `exempt` is null until the host's change is checked, which happens before its offer. */
+export type Queueing = {
+  report: string;
+  atMs: number;
+  sinceMs: number;
+  exempt: Exemptions | null;
+  allowances: Allowance[];
+};
 
-/**
- * Without the gate, a host waits only for a backend that still takes data, because that queue can drain. A change may
- * repair a dead connection in a way that the configuration does not show, and no `maxWait` could shorten that wait.
- */
-export function awaitedBacklog({ latest, sinceMs, exempt }: Queueing, gate: FlowPolicy | undefined): Backlog | null {
-  if ("unavailable" in latest || (gate === undefined && exempt === null)) return null;
-  const { redirected = [], persistent = [] } = exempt ?? {};
-  const exporters = latest.exporters.filter(
-    (it) =>
-      (gate !== undefined || queueState(it) === "behind") && !persistent.includes(streamKey("out", it.signal, it.id)),
+/** The queues in memory that keep the host from its restart. */
+export function awaitedBacklog(host: Queueing | null): Backlog | null {
+  const report = host === null ? undefined : decodeReport(host.report);
+  if (host?.exempt == null || report === undefined) return null;
+  const backlog = backlogOf({ ...report, atMs: host.atMs }, host.sinceMs);
+  if (backlog === null) return null;
+  const among = (keys: readonly string[]) =>
+    backlog.queues.filter(({ signal, id }) => keys.includes(streamKey("out", signal, id)));
+  const persistent = among(host.exempt.persistent);
+  if (among(host.exempt.redirected).some((it) => !persistent.includes(it))) return null;
+  const queues = backlog.queues.filter(
+    (it) => !persistent.includes(it) && allowanceFor(host, "backlog", it.signal, [it.id]) === 0,
   );
-  const backlog = backlogOf({ ...latest, exporters }, sinceMs, gate === undefined ? LONGEST_WAIT_MS : rareWaitMs(gate));
-  return backlog?.streams.some((it) => redirected.includes(it)) === true ? null : backlog;
+  return queues.length === 0 ? null : { ...backlog, queues };
+}
+
+/** Most outages are short, so only a long one holds the rollout and asks a user. */
+export function overdueOf(backlog: Backlog | null, gate: FlowPolicy | undefined): Undrained[] {
+  if (backlog === null || backlog.ageMs < (gate === undefined ? LONGEST_WAIT_MS : rareWaitMs(gate))) return [];
+  return backlog.queues.map((it) => ({ ...it, isFed: false, inMemoryUntilMs: backlog.untilMs }));
 }
 
 /** When to check the queue again, because reports do not wake a rollout. A past time means that the wait is over. */

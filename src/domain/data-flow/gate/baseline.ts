@@ -16,7 +16,7 @@ import {
   type ExporterTotals,
   type Totals,
 } from "../ledger.ts";
-import { fillOf, hasGrown, isEmpty, isStalled } from "../queue.ts";
+import { exceedsInFlight, fillOf, hasGrown, isEmpty, isStalled } from "../queue.ts";
 import type { History } from "../rules/rate-history.ts";
 import { offeredBaseline, type OfferedBaseline } from "./offered-baseline.ts";
 import { servicesBaseline, type ServicesBaseline } from "../services/baseline.ts";
@@ -293,6 +293,9 @@ function exporterBaseline(id: string, all: readonly Step[], isDerived: boolean):
   const total = (key: "ms" | "accepted" | "sent" | "failed"): number => sumOf(steps, (it) => it[key]);
   const failedShare = failedShareOf({ sent: total("sent"), failed: total("failed") });
   const { share, ...varying } = shareOf(steps, ratio(total("sent"), total("accepted")));
+  // A host that has waited out a long outage has no normal volume yet.
+  const isOutage =
+    2 * steps.filter((it) => it.sent === 0 && (it.failed > 0 || exceedsInFlight(it))).length > steps.length;
   const last = all.findLast(({ accepted, sent, failed }) => accepted + sent + failed > 0);
   const isBehind = (it: Step): boolean => isStalled(it) || (!isEmpty(it) && it.sent < (it.accepted * share) / 2);
   const isFailing = (it: Step): boolean => failedShareOf(it) > Math.min(0.9, failedShare + 0.1);
@@ -301,7 +304,7 @@ function exporterBaseline(id: string, all: readonly Step[], isDerived: boolean):
     sentRate: perSecond(total("sent"), total("ms")),
     share,
     ...varying,
-    volume: volumeOf(steps, isDerived),
+    ...(!isOutage && { volume: volumeOf(steps, isDerived) }),
     failedShare,
     hadHiddenRejections: all.some(({ maybeRejected }) => maybeRejected > 0),
     fill: all.every((it) => fillOf(it) === null) ? null : Math.max(...steps.map((it) => fillOf(it) ?? 0)),

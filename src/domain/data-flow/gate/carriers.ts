@@ -24,7 +24,7 @@ export type UnchangedHost = { host: string; active: Readonly<Record<string, numb
 export type Traffic = { unchanged: number; hasChanged: boolean; streams: (StreamState & { carriers: string[] })[] };
 
 /** How far back traffic counts for a removed stream: one day, to include nightly jobs. */
-const REMOVAL_MS = 86_400_000;
+export const REMOVAL_MS = 86_400_000;
 
 /** Senders move, so hosts that had traffic earlier count only if none has it now. */
 export function carriersOf(stream: TouchedStream, hosts: readonly UnchangedHost[], nowMs: number): string[] {

@@ -38,7 +38,8 @@ export type Allowance = {
    * `next_fleet`: so is trouble in the fleet that gets the exporter's data. `service`: the service `component` may lose
    * that much. With 1, it may also lose its name. `series`: an exporter's series may merge.
    * `split`: its traces may be sampled in parts. `endpoint`: an exporter may send where the next fleet does not receive.
-   * `lines`: a restart may drop the log lines that wait for room in the exporter's queue.
+   * `lines`: a restart may drop the log lines that wait for room in the exporter's queue. `backlog`: it may
+   * discard the exporter's queue in memory.
    */
   of:
     | "delivery"
@@ -51,6 +52,7 @@ export type Allowance = {
     | "queue"
     | "offsets"
     | "lines"
+    | "backlog"
     | "series"
     | "split"
     | "endpoint"
@@ -241,6 +243,7 @@ export function describeAllowance({ of, signal, component, drop }: Allowance): s
   if (of === "split") return `that the traces of ${component ?? ""} may be sampled in parts`;
   if (of === "senders") return `cutting off the senders at port ${component ?? ""}`;
   if (of === "queue" || of === "offsets") return `abandoning the ${of} of ${component ?? ""} for ${signal ?? ""}`;
+  if (of === "backlog") return `discarding the ${signal ?? ""} that ${component ?? ""} has queued in memory`;
   if (of === "lines")
     return `dropping or repeating the log lines that wait for room in the queue of ${component ?? ""}`;
   if (of === "forecast") return `a result outside the forecast for ${signal ?? ""} to ${component ?? ""}`;

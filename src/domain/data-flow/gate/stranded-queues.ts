@@ -4,12 +4,13 @@
  */
 import { describeAbandoned, HOW_TO_DRAIN, type Abandoned } from "../../collector/stored-state.ts";
 import { printableName } from "../../explain/describe-headline.ts";
-import { listText } from "../../plural.ts";
+import { listText, plural } from "../../plural.ts";
 import type { FlowCause } from "../../rollout/holds.ts";
 import type { GateVerdict } from "../../rollout/verdict.ts";
 import { queueState } from "../queue.ts";
 import { FLOW_TIMING, SIGNALS, type Signal } from "../summary.ts";
 import { decodeReport } from "../wire.ts";
+import { allowanceOfRemoved, type Removed } from "./adoption.ts";
 import { allowanceFor, largest, mayStrand, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 
 /** A queue on disk that a change abandons. `isLog`: it is a write-ahead log, which no report shows as empty. */
@@ -86,8 +87,11 @@ const unconfirmedOf = ({ rollouts, config, checked }: Stranding): StrandedQueue[
   checked?.queues.filter((it) => !rollouts.some((one) => givesUp(one, it))) ??
   rollouts.flatMap((one) => one.queues.filter((it) => useOf(it, config) !== "kept" && !givesUp(one, it)));
 
-/** `isFed`: waiting does not help. `isFull`: the change keeps this queue, see `fullQueuesOf`. */
-export type Undrained = Stranded & { isFed: boolean; isFull?: true };
+/**
+ * `isFed`: waiting does not help. `isFull`: the change keeps this queue, see `fullQueuesOf`. `inMemoryUntilMs` is set
+ * for a queue in memory: when its report becomes too old to wait for.
+ */
+export type Undrained = Stranded & { isFed: boolean; isFull?: true; inMemoryUntilMs?: number };
 
 /** The queues that keep the host from its offer. A collector lists a queue from its start. */
 export function undrainedOf(host: Stranding | null): Undrained[] {
@@ -118,27 +122,44 @@ export function needsFreshReport(host: Stranding | null, nowMs: number): boolean
   return ageMs > FLOW_TIMING.inFlightMs && ageMs <= FLOW_TIMING.staleAfterMs;
 }
 
-/** A connected host that the wave still waits for, with the queues that it must drain. */
-export type OpenHost = { name: string; queues: Undrained[] };
+/** A connected host that the wave still waits for, with the queues that it must drain, and what its adoption removes. */
+export type OpenHost = { name: string; queues: Undrained[]; removed?: Removed[] };
 
-/** Queues hold the rollout only if no host can proceed. */
-const holding = (hosts: readonly OpenHost[]): Undrained[] =>
-  hosts.some((it) => it.queues.length === 0) ? [] : hosts.flatMap((it) => it.queues);
+/** Hosts hold the rollout only if none can proceed. */
+const allWait = (hosts: readonly OpenHost[]): boolean =>
+  hosts.length > 0 && hosts.every(({ queues, removed = [] }) => queues.length + removed.length > 0);
+
+const kindOf = ({ isFull, inMemoryUntilMs, offsets }: Undrained): Allowance["of"] =>
+  isFull ? "lines" : inMemoryUntilMs !== undefined ? "backlog" : offsets ? "offsets" : "queue";
 
 /** What `resume` grants. */
 export const strandAllowances = (hosts: readonly OpenHost[]): Allowance[] =>
   largest(
-    holding(hosts).map(({ signal, id, offsets, isFull }) => ({
-      of: isFull ? "lines" : offsets ? "offsets" : "queue",
-      signal,
-      component: id,
-      drop: 1,
-    })),
+    (allWait(hosts) ? hosts : []).flatMap(({ queues, removed = [] }) => [
+      ...queues.map((it) => ({ of: kindOf(it), signal: it.signal, component: it.id, drop: 1 })),
+      ...removed.map(allowanceOfRemoved),
+    ]),
   );
+
+function describeRemoved(hosts: readonly OpenHost[]): string[] {
+  const owners = hosts.filter(({ removed = [] }) => removed.length > 0);
+  const [first] = owners.map((it) => it.name).toSorted();
+  if (first === undefined) return [];
+  const all = owners.flatMap(({ removed = [] }) => removed);
+  const names = all.map(
+    ({ what, id }) => `${what === "connector" ? "the connector that feeds" : what} ${printableName(id)}`,
+  );
+  const others = owners.length > 1 ? ` and ${plural(owners.length - 1, "more host")}` : "";
+  return [
+    `the fleet's configuration would remove ${listText([...new Set(names)].toSorted())} from ${printableName(first)}${others}; that traffic would stop, and a resume would accept that loss`,
+  ];
+}
 
 function describeQueues(queues: readonly Undrained[], host: string): string {
   const ids = listText([...new Set(queues.map((it) => printableName(it.id)))].toSorted());
   if (queues[0]?.offsets) return `the change abandons ${queues[0].offsets}; a resume would accept that loss`;
+  if (queues[0]?.inMemoryUntilMs !== undefined)
+    return `a restart would discard the data that ${ids} has queued in memory for a slow or unreachable backend; ${printableName(host)} waits until the queue has drained, unless resume gives that data up`;
   if (queues[0]?.isFull)
     return `a restart could drop or repeat log lines that wait for room in the queue on disk of ${ids}; ${printableName(host)} waits until its updater reports that the queue has taken them, unless resume accepts that risk`;
   if (queues.some((it) => it.isLog))
@@ -150,26 +171,25 @@ function describeQueues(queues: readonly Undrained[], host: string): string {
 
 function causeOf(queues: readonly Undrained[]): FlowCause {
   if (queues.some((it) => it.isFed)) return "queue_in_use";
-  return queues.every((it) => it.isFull) ? "queue_full" : "undrained";
+  const kinds = queues.map(kindOf);
+  return kinds.includes("queue") ? "undrained" : kinds.includes("lines") ? "queue_full" : "queued_data";
 }
 
 /** One `resume` also confirms a removal, so the reason names both. */
-export function decideOnQueues(hosts: readonly OpenHost[], gate: GateVerdict, nowMs: number): GateVerdict {
-  const queues = holding(hosts);
-  if (queues.length === 0 || (gate.is === "hold" && gate.flow !== "removal")) return gate;
-  const own = Array.from(
-    Map.groupBy(queues, (it) => (it.isFull ? "full" : (it.offsets ?? it.isLog))).values(),
-    (same) => {
-      const owners = hosts.filter((host) => host.queues.some((it) => same.includes(it)));
-      return describeQueues(same, owners.map((it) => it.name).toSorted()[0] ?? "");
-    },
-  ).join("; ");
-  const reason = gate.is === "hold" ? `${gate.reason}; ${own}` : own;
+export function decideOnQueues(open: readonly OpenHost[], gate: GateVerdict, nowMs: number): GateVerdict {
+  const isCurrent = ({ inMemoryUntilMs = Infinity }: Undrained): boolean => inMemoryUntilMs > nowMs;
+  const hosts = open.map((it) => ({ ...it, queues: it.queues.filter(isCurrent) }));
+  if (!allWait(hosts) || (gate.is === "hold" && gate.flow !== "removal")) return gate;
+  const [queues, removals] = [hosts.flatMap((it) => it.queues), describeRemoved(hosts)];
+  const own = Array.from(Map.groupBy(queues, (it) => it.offsets ?? it.isLog ?? kindOf(it)).values(), (same) => {
+    const owners = hosts.filter((host) => host.queues.some((it) => same.includes(it)));
+    return describeQueues(same, owners.map((it) => it.name).toSorted()[0] ?? "");
+  });
   // Reports do not wake a rollout.
   return {
     is: "hold",
-    flow: gate.is === "hold" ? "removal" : causeOf(queues),
-    reason,
+    flow: gate.is === "hold" ? "removal" : removals.length > 0 ? "adoption" : causeOf(queues),
+    reason: [...(gate.is === "hold" ? [gate.reason] : []), ...removals, ...own].join("; "),
     untilMs: nowMs + FLOW_TIMING.inFlightMs,
   };
 }

@@ -51,7 +51,7 @@ export const hasUnseenEffect = (it: TouchedStream): boolean => (it.abandons ?? i
  * The allowance for a removed connector. Any value above 0 permits the removal, and this one is too small to hide a
  * loss of the exporter's other data.
  */
-const CONNECTOR_ONLY = 0.01;
+export const CONNECTOR_ONLY = 0.01;
 
 const MAX_STREAMS = 400;
 

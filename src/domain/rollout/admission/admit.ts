@@ -8,6 +8,7 @@ import { baselineDueMs, type BaselineFacts } from "../../data-flow/gate/await-ba
 import { NEW_HOST_INTENTS, type Slots } from "../offer-queues.ts";
 import type { PlannedOffer, Refusal } from "./plan-offer.ts";
 import { isInFlight, type Phase, type RolloutState } from "../phases.ts";
+import { unconfirmedRemovals, type Adoption } from "../../data-flow/gate/adoption.ts";
 import { queueDueMs, type Backlog } from "../../data-flow/gate/await-queue.ts";
 import { fullQueuesOf, type Congestion } from "../../data-flow/gate/full-queues.ts";
 import { needsFreshReport, undrainedOf, type Stranding } from "../../data-flow/gate/stranded-queues.ts";
@@ -37,6 +38,8 @@ export type HostReadiness = {
   connectedMs: number;
   /** Null if the host's data flow is not checked, or its updater reports none. */
   flow: BaselineFacts | null;
+  /** Null unless the fleet's first configuration removes a component of the host, and the host reports its traffic. */
+  adoption: Adoption | null;
   /** Null if no exporter has a queue that is worth waiting for. */
   backlog: Backlog | null;
   /** Null if the change abandons no queue on disk, or the host has never reported. */
@@ -200,6 +203,16 @@ export const WAITS = {
     message: "the host has just connected, and its data flow is being measured before the change",
     applies: queued(
       ({ host, ...it }) => isChecked(it) && host.flow !== null && baselineDueMs(host.flow, host.connectedMs, it.nowMs),
+    ),
+  },
+  adoption: {
+    message:
+      "the fleet's configuration removes a receiver, exporter or connector that has traffic on this host, which a user must confirm",
+    applies: queued(
+      (it) =>
+        isChecked(it) &&
+        unconfirmedRemovals(it.host.adoption).length > 0 &&
+        queueDueMs({ untilMs: Infinity }, it.nowMs),
     ),
   },
   stranded_queue: {

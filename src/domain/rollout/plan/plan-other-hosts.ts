@@ -79,8 +79,8 @@ function hasRunFirstConfig(hosts: readonly PlanHost[], fleet: FleetGoal): boolea
 }
 
 /**
- * If no host has run a first configuration yet, the connected host whose name sorts first tries it. Returns the hosts
- * that wait for that trial.
+ * If no host has run a first configuration yet, the connected host whose name sorts first tries it, if possible one
+ * without traffic. Returns the hosts that wait for that trial.
  */
 function followersOf(
   hosts: readonly PlanHost[],
@@ -92,11 +92,17 @@ function followersOf(
     .toSorted((a, b) => Number(a.hostName > b.hostName) - Number(a.hostName < b.hostName))
     .map(({ host }) => host);
   const connected = new Set(hosts.filter(({ isConnected = true }) => isConnected).map(({ uid }) => uid));
-  const hasLeader = hosts.some(
+  const leaders = hosts.filter(
     ({ uid, openIn, waiting: pending = null }) =>
       openIn === "catch_up" && !obsolete.has(uid) && (pending === null || connected.has(uid)),
   );
-  const leader = hasLeader ? undefined : waiting.find((uid) => connected.has(uid));
+  const adopted = new Set(hosts.flatMap(({ uid, isAdopted }) => (isAdopted === true ? uid : [])));
+  const [able, isWaiting] = [waiting.filter((uid) => connected.has(uid)), (it: PlanHost) => it.waiting != null];
+  // An adopted host may wait for a confirmation, and a host without traffic need not wait with it.
+  const fresh = leaders.every((it) => adopted.has(it.uid) && isWaiting(it))
+    ? able.find((uid) => !adopted.has(uid))
+    : undefined;
+  const leader = fresh ?? (leaders.length === 0 ? able[0] : undefined);
   return new Set(waiting.filter((uid) => uid !== leader));
 }
 
