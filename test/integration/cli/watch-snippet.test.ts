@@ -69,7 +69,7 @@ it("--out replaces an earlier snippet, but no other file", async () => {
 });
 
 it("with -o json, the token is only on standard output", async () => {
-  const { out, err } = await run("--for operator -o json");
+  const { out, err } = await run("--for helm --config - -o json", "mode: daemonset");
   const { token, secret } = JSON.parse(out) as { token: string; secret: string };
   expect([tokenIn(secret), err]).toEqual([token, ""]);
 });
