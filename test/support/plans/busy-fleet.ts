@@ -20,7 +20,11 @@ export const OPEN = 2;
 export const REPORT = { variables: [], afterReload: [], readableFiles: [], missingFiles: [] };
 
 export async function planCommit(pool: Pool, n: number): Promise<void> {
-  await applySnapshot(pool, String(n).repeat(40), objectsFor(FLEET, VERSION, {}, {}, { sampling_initial: n }));
+  await applySnapshot(
+    pool,
+    String(n).repeat(40),
+    objectsFor(FLEET, VERSION, { dataFlow: false }, {}, { sampling_initial: n }),
+  );
   await plan(pool);
   if (n > 0) return;
   // As if one host had run the first configuration already.
