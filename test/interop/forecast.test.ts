@@ -258,7 +258,8 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     await site.repository.git("commit", "-qam", "Before");
     await change([...before, ...edits]);
     const said = await myrctl(["forecast", site.repository.work, "--against", "HEAD", "--collector", collector]);
-    expect(said).toEqual({ code: 0, err: "", out: expect.stringMatching(names) });
+    const ending = edits === DELETE_NAME ? { code: 1, err: expect.stringContaining("demo") } : { code: 0, err: "" };
+    expect(said).toEqual({ ...ending, out: expect.stringMatching(names) });
   });
 
   test("says that tail sampling changes, without a figure", async () => {
@@ -266,7 +267,7 @@ describe.skipIf(skipPeers() !== undefined)("the forecast", () => {
     expect([codes(found?.effects), found?.streams]).toEqual([["sampling_changed"], []]);
   });
 
-  test("a collector's error fails the forecast but not the plan, and quotes no data", async () => {
+  test("a collector's error fails the forecast with 2, and quotes no data", async () => {
     await site.repository.write({ "samples/data/demo.jsonl": logSample(200) });
     const parsing = `{error_mode: propagate, log_statements: ['set(log.time, Time(log.body, "%Y"))']}`;
     expect((await planned(adding("logs", "transform/time", parsing)))?.effects).toContainEqual({

@@ -81,8 +81,8 @@ export async function forecastFolder(
     ),
   );
   if (options.against === undefined) noteUnfinished(unfinished.commits, forecasts, options, context);
-  if (options.write !== true && reportLosses(forecasts, context)) return 1;
-  return conclude(forecasts, written, options, context);
+  const isLosing = options.write !== true && reportLosses(forecasts, context);
+  return Math.max(conclude(forecasts, written, options, context), isLosing ? 1 : 0);
 }
 
 const hasRun = (forecasts: readonly FleetForecast[]): boolean =>
