@@ -58,7 +58,14 @@ export const SEARCH_ATTRIBUTES = [
  * request in a row and puts its ID in `request`. That row is then authoritative, and the other fields are only
  * informational.
  */
-export type ControlRequest = { by?: string; reason?: string; wave?: string; acceptLoss?: string[]; request?: string };
+export type ControlRequest = {
+  by?: string;
+  reason?: string;
+  wave?: string;
+  acceptLoss?: string[];
+  reapply?: boolean;
+  request?: string;
+};
 export type ControlAnswer = { changed: boolean; state: string; message: string };
 
 export const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "promote", "skip-window"] as const;

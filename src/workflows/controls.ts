@@ -83,7 +83,7 @@ export function handleControls(workflow: Controlled, features?: Features): void 
 
 /** A signal has no response, so the activity audits an invalid one as refused. */
 async function bySignal(workflow: Controlled, control: Control, sent: unknown, key: string): Promise<void> {
-  const { by, wave, reason, acceptLoss, extraKeys, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, acceptLoss, reapply, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     ...workflow.ref,
     control,
@@ -95,6 +95,7 @@ async function bySignal(workflow: Controlled, control: Control, sent: unknown, k
     wave,
     reason,
     acceptLoss,
+    reapply,
     extraKeys,
     unreadable,
   };
@@ -104,7 +105,7 @@ async function bySignal(workflow: Controlled, control: Control, sent: unknown, k
 
 /** The activity reads the caller from the stored request, because the sender of an update is not authenticated. */
 async function byUpdate(workflow: Controlled, control: Control, sent: unknown): Promise<ControlAnswer> {
-  const { by, wave, reason, request, acceptLoss, extraKeys, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, request, acceptLoss, reapply, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     ...workflow.ref,
     control,
@@ -116,6 +117,7 @@ async function byUpdate(workflow: Controlled, control: Control, sent: unknown): 
     wave,
     reason,
     acceptLoss,
+    reapply,
     extraKeys,
     unreadable,
     request,

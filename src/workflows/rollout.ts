@@ -6,6 +6,7 @@
  */
 import { CancellationScope, condition, continueAsNew, isCancellation, patched } from "@temporalio/workflow";
 import type { Loaded } from "../activities/rollout/read-story.ts";
+import { shownState } from "../domain/explain/rollout-status.ts";
 import { decide, type Next } from "../domain/rollout/decide.ts";
 import { isFinalState, type FinalState } from "../domain/rollout/phases.ts";
 import { describeEnd, describeRollback, describeWait, describeWave, waveName } from "../domain/story/describe-step.ts";
@@ -52,11 +53,13 @@ export async function rollout(input: RolloutInput): Promise<RolloutResult> {
         case "end":
           await end(run, next.outcome);
           break;
-        case "ended":
+        case "ended": {
           await gates.finish();
           // A late retry or rollback may have reopened the rollout.
-          if ((await run.settle()).state === next.outcome) return { state: next.outcome };
+          const { state, notRolledBack } = await run.settle();
+          if (state === next.outcome) return { state: shownState({ state: next.outcome, notRolledBack }) };
           break;
+        }
       }
     }
     await run.settle();

@@ -110,8 +110,8 @@ describe.skipIf(skipPeers() !== undefined)("a rollback with real collectors", ()
   it("continues past a host whose old configuration does not start, keeps its collector up, and can be retried", async () => {
     await once(intruder.listen(ports.get("blocked old"), "127.0.0.1"), "listening");
     await api.control("demo", 1, "rollback", { reason: "drops logs" });
-    await rolloutIs("rolled_back");
-    expect(await api.rollout("demo", 1)).toMatchObject({ notRolledBack: 1 });
+    await rolloutIs("failed");
+    expect(await api.rollout("demo", 1)).toMatchObject({ substate: "rollback_incomplete", notRolledBack: 1 });
     const blocked = (await api.targets("demo", 1)).find(({ hostName }) => hostName === "blocked");
     expect(blocked?.attempts.at(-1)).toMatchObject({ direction: "back", phase: "failed" });
     expect([await accepts("blocked", "bad"), await accepts("canary", "old")]).toEqual([true, true]);

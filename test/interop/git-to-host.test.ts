@@ -39,7 +39,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     peers = await openPeers();
     dataDir = await mkdtemp(join(tmpdir(), "myriarch-interop-"));
     ({ stage, api } = await openInteropStage(dataDir));
-    await publishCollector();
+    for (const version of [OLD, NEW]) await publishCollector(version);
     const { path, ports } = stage.services.folder;
     const folder = join(path, NAME);
     await mkdir(folder);
@@ -64,14 +64,14 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     if (dataDir !== undefined) await rm(dataDir, { recursive: true, force: true });
   });
 
-  /** Publishes the new release on the mirror in upstream's layout, signed by the test authority. */
-  async function publishCollector(): Promise<void> {
+  /** Publishes a release on the mirror in upstream's layout, signed by the test authority. */
+  async function publishCollector(version: string): Promise<void> {
     const { path } = stage.services.folder;
     const [os, arch] = runningPlatform().split("_") as [string, string];
-    const content = await archiveOf(peers, NEW);
-    const name = assetName({ distribution: DISTRIBUTION, version: NEW, os, arch });
+    const content = await archiveOf(peers, version);
+    const name = assetName({ distribution: DISTRIBUTION, version, os, arch });
     const authority = await openSigningAuthority(join(path, "authority"));
-    await publishRelease(join(path, "mirror"), authority, [{ name, content }], { tag: `v${NEW}` });
+    await publishRelease(join(path, "mirror"), authority, [{ name, content }], { tag: `v${version}` });
   }
 
   const blueprint = (exporter: string, settings: object): string =>

@@ -59,7 +59,7 @@ describe("the old configuration fails on one host during a rollback", () => {
     const host = await rollBack();
     const target = world.newest?.targets.find((one) => one.host === host.name);
     expect(target).toMatchObject({ direction: "back", phase: "failed", failureClass: "configuration" });
-    expect(await notified("rollout_rolled_back")).toMatchObject([{ notRolledBack: 1 }]);
+    expect(await notified("rollout_failed")).toMatchObject([{ notRolledBack: 1 }]);
     expect((await world.explain(host)).verdict).toBe("failed");
     expect(await world.tryAdvice(host)).toMatchObject([{ control: "rollback", outcome: "applied" }]);
   });

@@ -303,7 +303,7 @@ test("a retry after a rollback chooses another canary if the first one has left"
   await world.wait(DAY);
   await accept("rollback");
   await world.push({ inventory: { [name]: "lab" } });
-  await accept("retry");
+  await accept("retry", { reapply: true });
   expect([world.newest?.state, count({ batch: 102 })]).toEqual(["baking", 1]);
 });
 

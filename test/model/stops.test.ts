@@ -36,7 +36,7 @@ describe.each(CHANGES)("a bad $part", ({ bad }) => {
     await accept(stop);
     await world.setConnected(second, true);
     const updated = count(bad);
-    await accept("retry");
+    await accept("retry", stop === "rollback" ? { reapply: true } : {});
     await world.wait(60);
     expect([world.newest?.state, count(bad)]).toEqual(["waiting_approval", updated]);
     await accept("approve");

@@ -30,7 +30,7 @@ import { readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/ro
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { checkRegressions } from "./advance-attempts.ts";
-import { readGates, readQueueGate } from "./wave-gates.ts";
+import { readGates, readOneWayGate, readQueueGate, type GateContext } from "./wave-gates.ts";
 import { applyEvent } from "../../store/rollout/write-lifecycle.ts";
 
 export type Decided = { decision: WaveDecision; facts: WaveFacts; wave: WaveRow | undefined };
@@ -71,7 +71,7 @@ export async function readDecision(
     offline,
     holds: row.holds,
     ...(wave === undefined
-      ? { gates: isCatchUp ? { data_flow: await readQueueGate(db, context, await readCatchUpFlowGate(db, row)) } : {} }
+      ? { gates: isCatchUp ? await readCatchUpGates(db, context) : {} }
       : await readGates(db, context)),
     policy: offlinePolicyOf(row),
     startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
@@ -79,6 +79,11 @@ export async function readDecision(
   };
   return { decision: decideWave(facts), facts, wave };
 }
+
+const readCatchUpGates = async (db: Db, context: GateContext): Promise<WaveFacts["gates"]> => ({
+  data_flow: await readQueueGate(db, context, await readCatchUpFlowGate(db, context.row)),
+  no_rollback: await readOneWayGate(db, context),
+});
 
 /**
  * A revert or rollback skips offline hosts, so that they do not delay the next change. Catch-up restores them when they

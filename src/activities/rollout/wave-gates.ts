@@ -10,6 +10,8 @@ import { decideOnQueues } from "../../domain/data-flow/gate/stranded-queues.ts";
 import { decideOnEndpoints } from "../../domain/flow-graph/closed-endpoints.ts";
 import { readClosedEndpoints } from "../../store/data-flow/closed-endpoints.ts";
 import { readOpenHosts } from "../../store/data-flow/stranded-queues.ts";
+import { decideOnOneWayHosts } from "../../domain/rollout/no-rollback.ts";
+import { readOneWayHosts } from "../../store/admission/one-way-hosts.ts";
 import type { Db } from "../../store/database.ts";
 import { nextCheckMs } from "../../store/data-flow/flow-checks.ts";
 import { readKept, readStreams } from "../../store/data-flow/flow-streams.ts";
@@ -43,9 +45,16 @@ export async function readGates(db: Db, context: GateContext): Promise<Pick<Wave
     gates: {
       data_flow: await readLossGate(db, context, decideOnEndpoints(closed, flow, now.getTime())),
       analysis: analysisGate(context),
+      no_rollback: await readOneWayGate(db, context),
     },
     updatedHosts: await checkUpdatedHosts(db, row, now),
   };
+}
+
+/** Holds a rollout or a catch-up whatever its policy, once it is the turn of a host that could not be rolled back. */
+export async function readOneWayGate(db: Db, { row, wave, working, now }: GateContext): Promise<GateVerdict> {
+  if (working === 0) return { is: "pass" };
+  return decideOnOneWayHosts(await readOneWayHosts(db, row, wave?.k ?? null), "no_rollback" in row.holds, now);
 }
 
 /** Abandoned queues hold a rollout or a catch-up whatever its policy, so that `resume` can give them up. */

@@ -34,7 +34,7 @@ export type CommitCall = {
   /** Throws unless the caller may control all of these. Null stands for every fleet. */
   require: (fleets: readonly (string | null)[]) => void;
 };
-type Outcome = CommitControlAnswer["fleets"][number] & { waiting?: string | undefined };
+type Outcome = CommitControlAnswer["fleets"][number] & { waiting?: string | undefined; isPartial?: true };
 type Answer = Omit<CommitControlAnswer, "hiddenFleets">;
 
 /**
@@ -106,7 +106,7 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
     if ((outcomes.get(outcome.fleet)?.action ?? "none") === "none") outcomes.set(outcome.fleet, outcome);
   const fleets = [...outcomes.values()];
   const waiting = fleets.find((it) => it.waiting !== undefined)?.waiting;
-  const missed = fleets.filter(({ action }) => action === "refused").length;
+  const missed = fleets.filter(({ action, isPartial }) => action === "refused" || isPartial === true).length;
   const notes = await notesOf(deps.pool, traced, unrelated);
   const message = traced.isReading
     ? UNCERTAIN
@@ -200,10 +200,13 @@ async function take(deps: CommitDeps, call: CommitCall, { status }: Traced, step
       await deps.controls.control(rollout.fleet, rollout.n, action, { reason, sentMs }, principal, key)
     ).answer;
     const outcome = { ...outcomeOf(step), ...(waiting !== undefined && { waiting }) };
-    const mayBeRefused =
-      action === "rollback" && deps.ownership?.teams.some((it) => it.destinations !== undefined) === true;
-    const { refusal } = mayBeRefused ? await describeRollback(deps.pool, rollout, deps.ownership) : {};
-    return refusal === undefined ? outcome : { ...outcome, message: `some hosts keep the change: ${refusal}` };
+    if (action !== "rollback") return outcome;
+    const { stuck, refusal = `${plural(stuck, "host")} cannot return` } = await describeRollback(
+      deps.pool,
+      rollout,
+      deps.ownership,
+    );
+    return stuck === 0 ? outcome : { ...outcome, isPartial: true, message: `some hosts keep the change: ${refusal}` };
   } catch (error) {
     if (!isFailure(error)) throw error;
     return refused(step, error.message);

@@ -7,7 +7,7 @@ import { allowDown, type Share } from "../../domain/gitops/share.ts";
 import { promotionWait, type Promotion } from "../../domain/promotion/promotion.ts";
 import { controlButtons } from "../../domain/rollout/control-view.ts";
 import { affectedHosts, type EffectFacts } from "../../domain/explain/describe-effect.ts";
-import { advise, mayForHosts } from "../../domain/explain/advise-controls.ts";
+import { advise, mayOf } from "../../domain/explain/advise-controls.ts";
 import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
 import { describeForecast } from "../../domain/data-flow/gate/forecasts.ts";
 import { isDelayedBy, withServerWait, type ServerWait } from "../../domain/explain/server-wait.ts";
@@ -89,7 +89,6 @@ function showStored(it: RolloutSummary, links: TemporalLinks, wait: ServerWait |
     distribution: it.distribution,
     version: it.version,
     rev: it.rev,
-    state: it.state,
     ...deriveStatus(it),
     since: it.stateAt.toISOString(),
     reason: it.reason,
@@ -180,7 +179,7 @@ async function readDetail(
   const untouched = await countUntouched(pool, it);
   const facts = { ...effectFacts(it, byWave, expected), untouched, drops: { allowances, hosts: hosts.length } };
   const buttons = controlButtons(it.control, facts, principal, signIn);
-  const groups = groupCauses(ends, mayForHosts(it.control));
+  const groups = groupCauses(ends, mayOf(it.control));
   return {
     ...(await showSummary(it, { pool, temporalLinks, now }, await readServerWait(pool))),
     policy: it.policy.name,

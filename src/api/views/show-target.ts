@@ -8,7 +8,7 @@ import { explainTarget } from "../../domain/explain/explain-target.ts";
 import type { Admission } from "../../domain/rollout/admission/admit.ts";
 import { readAdmissions } from "../../store/admission/admitted-hosts.ts";
 import type { Db } from "../../store/database.ts";
-import { adviseControls, mayForHosts } from "../../domain/explain/advise-controls.ts";
+import { adviseControls, mayOf } from "../../domain/explain/advise-controls.ts";
 import type { AttemptView, RolloutDetail, TargetView, RolloutRow } from "../../store/rollout/rollouts.ts";
 import type { TargetOffer } from "../../store/views/target-offers.ts";
 import { readRolloutFreeze } from "../../store/rollout/window-gate.ts";
@@ -26,7 +26,7 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   wave: it.wave,
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
-  may: mayForHosts(it.control),
+  may: mayOf(it.control),
   advised: adviseControls(it.control),
   artifacts: it.artifacts,
 });

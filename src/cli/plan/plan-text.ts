@@ -133,7 +133,10 @@ function withoutRollback(it: Fleet): string[] | null {
   const hosts = hostList(it.withoutWayBack, it.withoutWayBackHosts);
   return it.up + it.down === 0
     ? [hosts]
-    : [hosts, "The rollout first fetches missing archives, if the source has them."];
+    : [
+        hosts,
+        "The rollout first fetches missing archives. If the source lacks one, it pauses until you upload it or resume.",
+      ];
 }
 
 const flowWarnings = ({ dataFlow, gate }: Fleet): string[] | null =>

@@ -17,8 +17,12 @@ export type DemoVersion = {
   healthyAnswers?: number;
 };
 
-/** The versions of the quickstart's mirror. The last one passes only one health check, so hosts roll it back. */
+/**
+ * The versions of the quickstart's mirror. Hosts start with the first one. The last one passes only one health check, so
+ * hosts roll it back.
+ */
 export const DEMO_VERSIONS: readonly DemoVersion[] = [
+  { version: "0.160.0" },
   { version: "0.161.0" },
   { version: "0.162.0" },
   { version: "0.163.0", healthyAnswers: 1 },

@@ -1,7 +1,7 @@
 /**
  * A demo host of the quickstart: a folder in which a real `myriarch-updater` manages a supervisor and a collector
- * binary. It starts with a manually installed 0.160.0, which has no install marker and no artifact on the server. The
- * interop tests substitute the upstream supervisor and a collector written in Go.
+ * binary. It starts with a manually installed 0.160.0, which has no install marker. The interop tests substitute
+ * the upstream supervisor and a collector written in Go.
  */
 import { chmod, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";

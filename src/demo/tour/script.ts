@@ -104,11 +104,11 @@ async function firstCommit(tour: Tour): Promise<void> {
   await killDepot(tour, "depot-2");
   await approveAndFinish(tour, 1, "succeeded");
   await restartDepot(tour, "depot-2");
-  await facts.check("the plan shows that no host has a signed rollback target", async () => {
+  await facts.check("the server has fetched a signed rollback target for every host", async () => {
     const targets = await api.targets(FLEET, 1);
     if (targets.length !== stage.simulated + stage.hosts.length) return `the rollout has ${targets.length} targets`;
-    const without = targets.filter(({ wayBack }) => wayBack === "yes");
-    return without.length === 0 ? "" : `${without.length} targets claim that they can roll back to ${FIRST_VERSION}`;
+    const without = targets.filter(({ wayBack }) => wayBack !== "yes");
+    return without.length === 0 ? "" : `${without.length} targets cannot roll back to ${FIRST_VERSION}`;
   });
   await everybodyRuns(tour, "0.161.0");
   await historyIsClosed(tour, 1);

@@ -124,7 +124,7 @@ export const rolloutSummary = z.object({
   notRolledBack: z
     .int()
     .describe(
-      "Hosts whose rollback or revert failed or was cancelled, and that have not returned or been deleted since. The state can be `rolled_back` or `succeeded` in spite of them.",
+      "Hosts whose rollback or revert failed or was cancelled, and that have not returned or been deleted since. While there are any, a finished rollback has the state `failed`. A revert can be `succeeded` in spite of them.",
     ),
   createdAt: time,
   startedAt: timeOrNull,
@@ -186,6 +186,10 @@ const controlButton = z.object({
   code: errorCode.nullable(),
   reason: z.string().nullable().describe("Why the control is not available now."),
   needsReason: z.boolean(),
+  needsReapply: z
+    .literal(true)
+    .exactOptional()
+    .describe("For retry: the change was rolled back, so the request must have `reapply`."),
   effect: z.string().describe("What the control would do now: the affected hosts, then the general rule."),
   hosts: z
     .object({ notBegun: z.int(), inFlight: z.int(), done: z.int(), noWayBack: z.int() })
@@ -377,12 +381,12 @@ export const controlBody = z
       .boolean()
       .optional()
       .describe(
-        "For retry: roll the change out again, although its rollback has failed on some hosts. Without it, retry repeats the rollback there.",
+        "For retry: roll the change out again, although it was rolled back. Needs a `reason`. Without it, retry repeats a rollback that has failed on some hosts, and is refused after any other.",
       ),
   })
   .nullish()
   .describe(
-    "`reason` is required for abort, rollback, promote and skip-window, and for resume after a failure threshold or a wave without a healthy host.",
+    "`reason` is required for abort, rollback, promote and skip-window, for retry with `reapply`, and for a resume that overrides a failure threshold or a gate.",
   );
 export const controlAnswer = z.object({
   changed: z.boolean(),

@@ -2,6 +2,7 @@
  * The single source of the controls that are recommended to an operator. Only controls that `checkControl` accepts are
  * recommended.
  */
+import { acceptsOneWay } from "../rollout/blockers.ts";
 import { checkControl, type ControlName, type ControlView, retriesRollback } from "../rollout/check-control.ts";
 import { heldBy, isForLoss, isHeld, type Holds } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
@@ -11,19 +12,13 @@ export type May = (control: ControlName) => boolean;
 
 /**
  * Checks each control as if a user had sent it to the API with a reason. In advice, `retry` always offers the change
- * again, so it is not advised where it would repeat a rollback.
+ * again, so it is never advised after a rollback.
  */
 export const mayOf =
   (view: ControlView): May =>
   (control) =>
     !retriesRollback(view, { control }) &&
     checkControl(view, { control, principal: "", reason: "advised", via: "api" }).do === "apply";
-
-/** For advice about hosts. After a rollback, a retry for one host would give every host the change again. */
-export const mayForHosts =
-  (view: ControlView): May =>
-  (control) =>
-    !(control === "retry" && view.ending === "rollback") && mayOf(view)(control);
 
 /** The recommended controls for a rollout that waits for an operator. Empty if the rollout needs no action. */
 export const adviseControls = (view: ControlView): ControlName[] => candidatesOf(view).filter(mayOf(view));
@@ -110,7 +105,7 @@ function whilePaused({ kind, ending, holds }: ControlView, signs: Signs): Contro
     return ["rollback", "abort"];
   const isGated = (holds.threshold ?? holds.data_flow ?? holds.no_evidence) !== undefined;
   if (isGated) return signs.isUnreachable === true ? [] : atGate(holds, signs);
-  if (holds.analysis !== undefined || holds.earlier_stop !== undefined) return [];
+  if ((holds.analysis ?? holds.earlier_stop) !== undefined || acceptsOneWay(holds)) return [];
   return signs.lacksLeader ? ["resume", "promote"] : ["resume"];
 }
 

@@ -1,9 +1,15 @@
 /** What a control would do, with numbers of hosts. The web UI and myrctl show it before the control is sent. */
 import { plural } from "../plural.ts";
-import { clearedHolds, RULES } from "../rollout/blockers.ts";
+import { acceptsOneWay, clearedHolds, RULES } from "../rollout/blockers.ts";
 import { describeAllowance, type Allowance } from "../data-flow/gate/flow-policy.ts";
 import { causeOfNoEvidence, distinctHolds, heldBy, type FlowCause, type Holds } from "../rollout/holds.ts";
-import { type ControlView, CONTROL_EFFECTS, type ControlName, retriesRollback } from "../rollout/check-control.ts";
+import {
+  type ControlView,
+  CONTROL_EFFECTS,
+  type ControlName,
+  isUndone,
+  retriesRollback,
+} from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
 import { servicesText } from "../data-flow/services/impact.ts";
@@ -38,7 +44,7 @@ export function affectedHosts({ counts, noWayBack }: EffectFacts): AffectedHosts
   return { notBegun: counts.pending, inFlight: sumOf(counts, isInFlight), done: counts.succeeded, noWayBack };
 }
 
-type Rollout = Pick<ControlView, "kind" | "ending" | "failedReturns">;
+type Rollout = Pick<ControlView, "kind" | "ending" | "failedReturns" | "hasReturns">;
 
 /** The general rule, then one sentence for each group of hosts that is not empty. */
 export const describeEffect = (control: ControlName, facts: EffectFacts, rollout: Rollout): string =>
@@ -69,6 +75,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
       holds.threshold === undefined ? "" : "Failure counts reset to zero.",
       waivesEvidence ? "The rollout continues although this wave has no healthy updated host." : "",
       holds.analysis === undefined ? "" : "Failed and inconclusive checks are overridden for this wave.",
+      acceptsOneWay(holds) ? ONE_WAY : holds.no_rollback === undefined ? "" : STILL_ONE_WAY,
       ...accepting(drops?.allowances ?? []),
       drops === undefined || drops.hosts === 0 ? "" : `Retries ${plural(drops.hosts, "reverted host")}.`,
       holds.revoked === undefined || ending === "rollback"
@@ -78,14 +85,14 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
       counted(counts.pending, "host is pending.", "hosts are pending."),
     ];
   },
-  retry: ({ unsuccessful, retryFrom, holds, counts, regressed }, { ending }) => [
+  retry: ({ unsuccessful, retryFrom, holds, counts, regressed }, rollout) => [
     CONTROL_EFFECTS.retry,
-    ending === "rollback" ? "This rolls out the change that was rolled back." : "",
+    isUndone(rollout) ? "This rolls out the change that was rolled back." : "",
     counted(unsuccessful, "host is retried.", "hosts are retried."),
-    ...(clearedNames(holds).length === 0
+    ...(clearedNames(holds, "retry").length === 0
       ? []
       : [
-          `Also resumes the rollout. Clears: ${clearedNames(distinctHolds(holds, regressed)).join(", ")}.`,
+          `Also resumes the rollout. Clears: ${clearedNames(distinctHolds(holds, regressed), "retry").join(", ")}.`,
           counted(counts.pending, "host is pending.", "hosts are pending."),
         ]),
     holds.analysis === undefined ? "" : "The wave's analysis starts again.",
@@ -113,6 +120,10 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   abort: (facts, { kind, ending }) => (ending === "rollback" ? abortRollback(facts) : abortForward(facts, kind)),
 };
 
+const ONE_WAY =
+  "Hosts whose version has no archive are updated too, also those that join later. The server cannot revert or roll back their version.";
+const STILL_ONE_WAY = "Hosts that could not be rolled back still wait for another resume.";
+
 function accepting(allowances: readonly Allowance[]): string[] {
   const [totals, services] = [allowances.filter(({ of }) => of !== "service"), servicesIn(allowances)];
   return [
@@ -122,8 +133,8 @@ function accepting(allowances: readonly Allowance[]): string[] {
 }
 
 /** The holds that `resume` and `retry` clear. */
-const clearedNames = (holds: Holds): string[] =>
-  heldBy(holds).flatMap((hold) => (hold in clearedHolds(holds) ? [] : [RULES[hold].name]));
+const clearedNames = (holds: Holds, by?: "retry"): string[] =>
+  heldBy(holds).flatMap((hold) => (hold in clearedHolds(holds, by) ? [] : [RULES[hold].name]));
 
 const mayReturnHost = (cause: FlowCause | undefined): boolean =>
   cause === "unconfirmed" || cause === "service" || cause === "blind" || cause === "metrics_off";

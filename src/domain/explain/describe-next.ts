@@ -12,6 +12,7 @@ import {
   countHosts,
   describeHosts,
   describeTotal,
+  shownState,
   substateSuffix,
   type Counted,
   type StatusFacts,
@@ -58,7 +59,7 @@ export function describeNext(it: Described): string {
   const read = readAt === undefined ? "" : ` As of ${time(readAt)}${moves}`;
   return [
     `### Fleet ${text(fleet)}, ${what} → ${targetText(it.version)}`,
-    `**${state}**${substateSuffix(it)}: ${text(problem ? causeText(problem) : reason) || "…"}`,
+    `**${shownState(it)}**${substateSuffix(it)}: ${text(problem ? causeText(problem) : reason) || "…"}`,
     ...(problem ? [nextStep(problem)] : waiting),
     ...held(it),
     ...asked(it),

@@ -23,6 +23,7 @@ export function explainPending(at: Situation): Explained {
     ofEnd(at) ??
     ofEnding(at) ??
     ofHold(at) ??
+    ofOneWay(at) ??
     ofFreeze(at) ??
     (isUrgent(at) ? undefined : ofWave(at)) ??
     ofOffline(at) ??
@@ -107,6 +108,7 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
     const todo = `open the endpoint in the next fleet, which lifts the hold; to send there anyway, myrctl rollouts resume ${rollout.fleet}/${rollout.n} --reason TEXT`;
     return { what, next: null, waitsFor: "person", todo };
   }
+  if (holds.join() === "no_rollback") return { what, next: null, waitsFor: "person", todo: uploadOrResume(rollout) };
   const lifting = liftingOf(holds, rollout);
   return {
     what,
@@ -118,6 +120,9 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
         : lifting || null,
   };
 }
+
+const uploadOrResume = ({ fleet, n }: ExplainRollout): string =>
+  `upload the missing release, which lifts the hold; to update without a rollback, myrctl rollouts resume ${fleet}/${n} --reason TEXT`;
 
 /** The commands or actions that clear these holds. */
 function liftingOf(holds: readonly Hold[], { fleet, n, advised, ...rollout }: ExplainRollout): string {
@@ -135,6 +140,12 @@ function liftingOf(holds: readonly Hold[], { fleet, n, advised, ...rollout }: Ex
   const again = holds.includes("approval_timeout") && advised.includes("resume");
   return `${commands.join(", or ")}${again ? "; resume asks for the approval again" : ""}`;
 }
+
+/** This hold of a catch-up stops only the hosts that could not be rolled back. */
+const ofOneWay = ({ rollout, admission }: Situation): Cause =>
+  rollout.holds.no_rollback !== undefined && admission?.is === "waits" && admission.code === "no_rollback"
+    ? { what: admission.message, next: null, waitsFor: "person", todo: uploadOrResume(rollout) }
+    : undefined;
 
 function ofFreeze({ rollout: { frozen = null, ...rollout }, attempt, host }: Situation): Cause {
   if (frozen === null || allows(freezeBlockers(frozen), intentOf(rollout, attempt))) return undefined;

@@ -77,16 +77,25 @@ export type StatusFacts = Counted & {
   holds?: Holds;
   notRolledBack?: number;
 };
-export type Status = { hosts: HostCounts; substate: Substate | null };
+export type Status = { state: RolloutState; hosts: HostCounts; substate: Substate | null };
 
 export function deriveStatus(facts: StatusFacts): Status {
   const hosts = countHosts(facts);
-  return { hosts, substate: substateOf(facts, hosts) };
+  return { state: shownState(facts), hosts, substate: substateOf(facts, hosts) };
 }
+
+/**
+ * A finished rollback has failed for as long as a host keeps the change. Hosts return or are deleted later, so the
+ * stored state says only how the rollout ended, and the planner returns late hosts because of it.
+ */
+export const shownState = <S extends RolloutState>(it: {
+  state: S;
+  notRolledBack?: number | undefined;
+}): S | "failed" => (it.state === "rolled_back" && (it.notRolledBack ?? 0) > 0 ? "failed" : it.state);
 
 function substateOf({ state, kind, holds = {}, notRolledBack = 0 }: StatusFacts, hosts: HostCounts): Substate | null {
   if (state === "paused" && heldBy(holds).join() === "promotion") return "waiting_for_promotion";
-  if ((state === "rolled_back" || state === "succeeded") && notRolledBack > 0) return "rollback_incomplete";
+  if (["rolled_back", "failed", "succeeded"].includes(state) && notRolledBack > 0) return "rollback_incomplete";
   return kind === "catch_up" && state === "running" && hosts.pending + hosts.inProgress === 0 ? "idle" : null;
 }
 

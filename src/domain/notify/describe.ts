@@ -93,7 +93,8 @@ const RULES: Rules = {
   }),
   rollout_succeeded: (end) =>
     end.notRolledBack === undefined ? succeeded(end) : ended(end, "has ended", findNotRestored(end)),
-  rollout_failed: (end) => ended(end, "failed", whyAndAgain(end)),
+  rollout_failed: (end) =>
+    end.notRolledBack === undefined ? ended(end, "failed", whyAndAgain(end)) : notRestored(end),
   rollout_rolled_back: (end) =>
     end.notRolledBack === undefined
       ? ended(
@@ -101,7 +102,7 @@ const RULES: Rules = {
           "was rolled back",
           "If Git still has the change, revert or fix it. The rollout's page lists the causes.",
         )
-      : ended(end, "was not fully rolled back", findNotRestored(end)),
+      : notRestored(end),
   rollout_aborted: (end) => ended(end, "was aborted", whyAndAgain(end)),
   rollback_failed: ({ fleet, hosts, hostNames }) => ({
     title: `The late rollback of ${plural(hosts, "host")} of fleet ${fleet} failed: ${hostNames.map(printableName).join(", ")}`,
@@ -272,6 +273,9 @@ const AUDIT = {
   missing_before: "a row before it was removed",
   head_not_found: "the last rows were removed",
 } as const;
+
+const notRestored = (end: NotificationData["rollout_failed"]): Told =>
+  ended(end, "was not fully rolled back", findNotRestored(end));
 
 function ended(end: NotificationData["rollout_failed"], how: string, todo: string): Told {
   const { fleet, n, version, commit, reason, problem, notRolledBack } = end;

@@ -87,12 +87,13 @@ function withoutControl(it: StoppedRollout, signs: Signs): string {
 }
 
 function whileHeld(
-  { data_flow, no_evidence, analysis, promotion }: Holds,
+  { data_flow, no_evidence, analysis, no_rollback, promotion }: Holds,
   todo: string | undefined,
 ): string | undefined {
   if (data_flow !== undefined) return data_flow.flow && FOR_FLOW[data_flow.flow];
   if (no_evidence !== undefined)
     return (no_evidence.lacks === "update" && todo) || FOR_LACK[no_evidence.lacks ?? "health"];
   if (analysis !== undefined) return "check the analysis query and its server, then retry";
+  if (no_rollback !== undefined) return "upload the release that the hosts run now; the rollout then continues";
   return promotion && "fix the rollout of the leading fleet";
 }

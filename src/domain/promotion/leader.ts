@@ -66,8 +66,8 @@ function stopOfChange(fleet: FleetStanding): LeaderStop | null {
   if (ending === "abort" || ending === "rollback")
     return stop(`${ending} ${newest.endedBy?.at ?? ""}`, ending === "abort" ? "was aborted" : "was rolled back");
   if (state === "failed") return stop(`failed ${newest.finishedMs ?? 0}`, "failed");
-  // An approval timeout or an ordinary wait for promotion is not a stop, because neither suggests a bad change.
-  const own = withoutHold(newest.holds, "approval_timeout");
+  // An approval timeout, a missing archive or an ordinary wait for promotion is not a stop: none suggests a bad change.
+  const own = withoutHold(withoutHold(newest.holds, "approval_timeout"), "no_rollback");
   const holds = promotion?.status === "leader_stopped" ? own : withoutHold(own, "promotion");
   return heldBy(holds).length === 0 ? null : stop(idOf(holds), `is on hold (${describeHolds(holds)})`);
 }

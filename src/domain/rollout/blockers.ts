@@ -85,6 +85,8 @@ export const RULES: Record<BlockerKind, Rule> = {
   earlier_stop: rule(HOLD_NAMES.earlier_stop, CHANGES, "resume", "none"),
   data_flow: rule(HOLD_NAMES.data_flow, [...CHANGES, "catch_up"], "override", "change"),
   analysis: rule(HOLD_NAMES.analysis, CHANGES, "override", "change"),
+  // In a catch-up, only the hosts that could not be rolled back wait.
+  no_rollback: rule(HOLD_NAMES.no_rollback, CHANGES, "override", "none"),
   promotion: rule(HOLD_NAMES.promotion, CHANGES, "promote", "none"),
   abort: rule("aborted", INTENTS, "retry", "change"),
   rollback: rule("rolled back", CHANGES, "retry", "change"),
@@ -165,16 +167,19 @@ const only = (holds: Holds, keeps: (hold: Hold) => boolean): Holds =>
 
 export const holdsAgainst = (rollout: Blockable, intent: Intent): Holds =>
   only(rollout.holds, (hold) => !allows([{ kind: kindOfHold(rollout, hold) }], intent));
+const isLiftedByResume = (hold: Hold): boolean => ["resume", "override"].includes(RULES[hold].liftedBy);
+/** A resume that answers another hold does not also give up the rollback. */
+export const acceptsOneWay = (holds: Holds): boolean => heldBy(holds).filter(isLiftedByResume).join() === "no_rollback";
 /** The holds that remain after `resume` or `retry`, because another command lifts them. */
-export const clearedHolds = (holds: Holds): Holds =>
-  only(holds, (hold) => RULES[hold].liftedBy !== "resume" && RULES[hold].liftedBy !== "override");
+export const clearedHolds = (holds: Holds, by: "resume" | "retry" = "resume"): Holds =>
+  only(holds, (hold) => (hold === "no_rollback" ? by === "retry" || !acceptsOneWay(holds) : !isLiftedByResume(hold)));
 /** The holds that remain when a rollback starts. A revocation stays, because it applies again after a retry. */
 export const holdsOfRollback = (holds: Holds): Holds => ({
   ...only(holds, (hold) => hold === "revoked"),
   ...holdsAgainst({ holds }, "rollback"),
 });
 export const needsReasonToResume = (holds: Holds): boolean =>
-  heldBy(holds).some((hold) => RULES[hold].liftedBy === "override");
+  heldBy(holds).some((hold) => RULES[hold].liftedBy === "override" && !(hold in clearedHolds(holds)));
 export const isResumable = (holds: Holds): boolean => heldBy(holds).length > heldBy(clearedHolds(holds)).length;
 
 /** For example "paused by ada: disk alarm; release revoked: bad build". */

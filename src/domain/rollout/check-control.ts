@@ -3,7 +3,7 @@
  * the web UI's buttons all use this one function, so they cannot disagree.
  */
 import { plural } from "../plural.ts";
-import { blockersOf, holdsAgainst, isResumable, needsReasonToResume } from "./blockers.ts";
+import { acceptsOneWay, blockersOf, holdsAgainst, isResumable, needsReasonToResume } from "./blockers.ts";
 import { isHeld, type Holds } from "./holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
@@ -39,6 +39,8 @@ export type ControlView = {
   returning?: number;
   /** The number of hosts on which this rollout's rollback failed. */
   failedReturns?: number;
+  /** A rollback has reached hosts, even if it was aborted since. */
+  hasReturns?: boolean;
   /** False if Git no longer specifies this rollout's change. */
   isCurrent?: boolean;
   /** What became of the rollout's fleet, if a new fleet has its name. */
@@ -64,7 +66,7 @@ export type RequestedControl = {
   signIn?: SignIn | undefined;
   /** For `rollback`: return to the state before this rollout, even if no host has this rollout's change anymore. */
   isWhole?: boolean | undefined;
-  /** For `retry`: roll the change out again, although its rollback has failed on some hosts. */
+  /** For `retry`: roll the change out again, although it was rolled back. */
   reapply?: boolean | undefined;
   /** For `resume`: the services whose loss is intended. */
   acceptLoss?: readonly string[] | undefined;
@@ -99,6 +101,10 @@ export const retriesRollback = (
   { control, reapply = false }: Pick<RequestedControl, "control" | "reapply">,
 ): boolean => control === "retry" && failedReturns > 0 && !reapply;
 
+/** Only `retry` with `reapply` gives hosts such a change again. */
+export const isUndone = ({ ending, hasReturns = false }: Pick<ControlView, "ending" | "hasReturns">): boolean =>
+  ending === "rollback" || (ending !== null && hasReturns);
+
 function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   const { control, isWhole = false } = ask;
   if (typeof view.undoneBy === "string") return conflict(`the rollback of ${view.undoneBy} has undone this rollout`);
@@ -114,7 +120,16 @@ function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   // Those hosts would end up on their old state, while the retried rollout reported success.
   if (returning > 0)
     return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
-  return checkFinalRetry(view);
+  const verdict = checkFinalRetry(view);
+  return verdict.do === "apply" && isUndone(view) ? checkReapply(ask) : verdict;
+}
+
+function checkReapply({ reapply = false, reason = "" }: RequestedControl): Verdict {
+  if (!reapply)
+    return conflict("this change was rolled back; to give it to hosts again, use retry with --reapply and a reason");
+  return reason.trim() === ""
+    ? { do: "refuse", code: "reason_required", because: "reapplying a change that was rolled back" }
+    : APPLY;
 }
 
 function checkFinalRollback(view: ControlView, isWhole: boolean): Verdict {
@@ -164,7 +179,9 @@ const CHECKS: Record<ControlName, Check> = {
       return {
         do: "refuse",
         code: "reason_required",
-        because: "resuming after too many failures, or past a gate that has not passed",
+        because: acceptsOneWay(holds)
+          ? "updating hosts that could not be rolled back"
+          : "resuming after too many failures, or past a gate that has not passed",
       };
     return APPLY;
   },

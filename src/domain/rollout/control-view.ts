@@ -4,6 +4,8 @@ import type { Attribution, Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
   isApproved,
+  isUndone,
+  retriesRollback,
   checkControl,
   needsReason,
   type ApprovalEntry,
@@ -32,6 +34,7 @@ export type ControlFacts = Pick<
   | "newest"
   | "returning"
   | "failedReturns"
+  | "hasReturns"
   | "isCurrent"
   | "earlierFleet"
   | "movedTo"
@@ -66,6 +69,8 @@ export type ControlButton = {
   code: string | null;
   reason: string | null;
   needsReason: boolean;
+  /** The request must have `reapply`. */
+  needsReapply?: true;
   /** Complete sentences, with numbers of hosts. */
   effect: string;
   hosts: AffectedHosts;
@@ -89,14 +94,16 @@ export const controlButtons = (
   signIn?: SignIn,
 ): ControlButton[] =>
   shownControls(view).map((name) => {
-    const verdict = checkControl(view, { control: name, principal, reason: "shown", via: "api", signIn });
+    const reapply = name === "retry" && isUndone(view) && !retriesRollback(view, { control: name });
+    const verdict = checkControl(view, { control: name, principal, reason: "shown", via: "api", signIn, reapply });
     const because = verdict.do === "refuse" ? verdict.because : verdict.do === "nothing" ? verdict.message : null;
     return {
       name,
       allowed: verdict.do === "apply",
       code: verdict.do === "refuse" ? verdict.code : null,
       reason: because,
-      needsReason: needsReason(name, view.holds),
+      needsReason: reapply || needsReason(name, view.holds),
+      ...(reapply && { needsReapply: true as const }),
       effect: describeEffect(name, facts, view),
       hosts: affectedHosts(facts),
     };

@@ -167,7 +167,9 @@ const FLOW_RECOVERIES = new Map<string | undefined, string>([
 
 function paused(facts: StateFacts): Derived {
   const { kind, holds, waves } = facts;
-  const drains = (heldBy(holds).length === 1 && FLOW_RECOVERIES.get(holds.data_flow?.flow)) || "";
+  const lifts =
+    holds.no_rollback === undefined ? FLOW_RECOVERIES.get(holds.data_flow?.flow) : "the archive arrives, or ";
+  const drains = (heldBy(holds).length === 1 && lifts) || "";
   if (kind === "catch_up") {
     const newHosts = allows(blockersOf({ kind, holds }), "first_config")
       ? "; new hosts still get a known good state"

@@ -9,11 +9,12 @@ export const HOLDS = [
   "earlier_stop",
   "data_flow",
   "analysis",
+  "no_rollback",
   "promotion",
 ] as const;
 export type Hold = (typeof HOLDS)[number];
-/** Holds that a wave's gate sets and lifts. `resume` overrides the gate for that wave. */
-export const WAVE_GATES = ["data_flow", "analysis"] as const satisfies Hold[];
+/** Holds that a wave's gate sets and lifts. `resume` overrides the gate for that wave, and `no_rollback` for all waves. */
+export const WAVE_GATES = ["data_flow", "analysis", "no_rollback"] as const satisfies Hold[];
 export type WaveGate = (typeof WAVE_GATES)[number];
 /**
  * Why a rollout has the hold `no_evidence`: updated hosts stay offline, are unhealthy, or leave too often; or a wave

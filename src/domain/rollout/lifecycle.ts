@@ -80,8 +80,9 @@ export function transition(it: Lifecycle, event: RolloutEvent, nowMs: number): L
     case "resumed":
       return withHolds(it, clearedHolds(holds), nowMs);
     case "retried": {
-      const isStopped = isHeld(withoutHold(holds, "promotion")) || !isOpen || it.kind === "catch_up";
-      return { holds: clearedHolds(holds), ...(isStopped && { failuresFromMs: nowMs }) };
+      const isStopped =
+        isHeld(withoutHold(withoutHold(holds, "promotion"), "no_rollback")) || !isOpen || it.kind === "catch_up";
+      return { holds: clearedHolds(holds, "retry"), ...(isStopped && { failuresFromMs: nowMs }) };
     }
     case "reopened":
       return isOpen ? undefined : reopened(it, event.holds, nowMs);
@@ -149,7 +150,7 @@ const reopened = (it: Lifecycle, holds: Holds, nowMs: number): LifecyclePatch =>
   run: it.run + 1,
   state: "preparing",
   reopenedMs: nowMs,
-  holds: withRevocation(it.holds, holds),
+  holds: withRevocation(withoutHold(it.holds, "no_rollback"), holds),
   ...(it.ending !== null && { approvals: {} }),
   ...(it.kind === "change" && { preparedMs: null }),
 });

@@ -39,6 +39,7 @@ export function offerQueues(
 /** The most offers that one transaction opens. A pause waits for at most one such transaction. */
 export const OFFER_BATCH = 500;
 
-/** Whether a catch-up on hold has work: hosts that the hold does not block, or data flow checks that may lift it. */
+/** Whether a catch-up on hold has work: hosts that the hold does not block, or checks that may lift it. */
 export const hasWorkUnderHold = (catchUp: Blockable, waiting: readonly Intent[]): boolean =>
-  catchUp.holds.data_flow !== undefined || waiting.some((intent) => allows(blockersOf(catchUp), intent));
+  (catchUp.holds.data_flow ?? catchUp.holds.no_rollback) !== undefined ||
+  waiting.some((intent) => allows(blockersOf(catchUp), intent));

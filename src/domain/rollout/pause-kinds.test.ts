@@ -28,6 +28,7 @@ const OUTCOMES: Record<HoldEntry["kind"], [Intent[], string | undefined]> = {
   earlier_stop: [["catch_up", "first_config", "rollback"], undefined],
   data_flow: [["first_config", "rollback"], "data_flow"],
   analysis: [["catch_up", "first_config", "rollback"], "analysis"],
+  no_rollback: [["catch_up", "first_config", "rollback"], undefined],
   promotion: [["catch_up", "first_config", "rollback"], undefined],
 };
 

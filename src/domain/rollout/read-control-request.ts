@@ -9,6 +9,7 @@ export type ReadRequest = {
   reason?: string;
   wave?: string;
   acceptLoss?: string[];
+  reapply?: boolean;
   /** The ID of the control request that the API stored. */
   request?: string;
   /** Names of the other fields, for the audit log. Their values may be secrets and are never read. */
@@ -45,7 +46,9 @@ export function readControlRequest(sent: unknown): ReadRequest {
   }
   // Anything else stays an unknown field, which accepts no loss and must not get an abort refused.
   if ("acceptLoss" in sent && isNames(sent.acceptLoss)) read.acceptLoss = sent.acceptLoss.map(serviceName);
-  const isKnown = (key: string): boolean => Object.hasOwn(MAX_LENGTHS, key) || (key === "acceptLoss" && key in read);
+  if ("reapply" in sent && typeof sent.reapply === "boolean") read.reapply = sent.reapply;
+  const isKnown = (key: string): boolean =>
+    Object.hasOwn(MAX_LENGTHS, key) || ((key === "acceptLoss" || key === "reapply") && key in read);
   const extra = Object.keys(sent).filter((key) => !isKnown(key));
   if (extra.length > 0) read.extraKeys = extra.slice(0, MAX_EXTRA_KEYS).map(recordedName);
   if (extra.length > MAX_EXTRA_KEYS) read.extraKeys?.push(`(${extra.length - MAX_EXTRA_KEYS} more)`);

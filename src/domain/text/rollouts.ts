@@ -10,6 +10,7 @@ export const HOLD_NAMES = {
   earlier_stop: "includes a stopped change",
   data_flow: "held to protect the data flow",
   analysis: "analysis has not passed",
+  no_rollback: "no rollback is possible",
   promotion: "waiting for promotion",
 } as const;
 

@@ -11,6 +11,7 @@ import type { Db } from "../database.ts";
 import { adoptionOf, congestionOf, queueingOf, strandingOf } from "../data-flow/stranded-queues.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET, type WaveScope, hasAttemptInFlight } from "../rollout/counts.ts";
+import { HAS_UPDATER, isOneWay } from "./one-way-hosts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 import { awaitedBacklog, type Queueing } from "../../domain/data-flow/gate/await-queue.ts";
 
@@ -39,7 +40,7 @@ const REPORTS_EFFECTIVE_CONFIG = 0x4;
  */
 const HIDES_CONFIG = `c.capabilities & ${REPORTS_EFFECTIVE_CONFIG} = 0`;
 
-const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, a.intent, a.direction, a.wave, a.not_before,
+const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, t.from_version, t.to_version, t.way_back, a.intent, a.direction, a.wave, a.not_before,
     case when t.to_version is null then null when a.direction = 'back' then t.from_version else t.to_version end as goal
   from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2`;
 const IS_PENDING = "a.finished_at is null and a.phase = 'pending'";
@@ -55,6 +56,7 @@ const factsOf = (pending: string): string => `
       x.host in (${IN_FIRST_INSTALL}) as "isInstalling",
       coalesce(c.version <> x.goal
         and (c.service_name, x.goal, c.os, c.arch) in (select distribution, version, os, arch from lost_artifacts), false) as "isArchiveLost",
+      ${isOneWay("x")} is true as "isOneWay", x.way_back <> 'yes' and ${HAS_UPDATER} as "hasUpdater",
       case when $2 > 0 and x.direction = 'forward' then (select min(coalesce(b.intent, 'catch_up')) from attempts b
         where (b.fleet, b.n, b.host) = ($1, 0, x.host) and (b.phase = 'pending') is true
           and (b.intent is not null or (select first_config from targets where (fleet, n, host) = ($1, 0, x.host)))) end as "dueFirst",

@@ -139,6 +139,11 @@ export async function admitArtifact(tx: Db, id: string, verification: Verificati
     [id, jsonb(verification), at],
   );
   await notify(tx, CHANNELS.artifacts, id);
+  // A wave that is held for lack of this archive sleeps until it is notified.
+  await tx.query(
+    "select pg_notify($1, fleet || '/' || n) from rollouts where finished_at is null and holds ? 'no_rollback'",
+    [CHANNELS.rollouts],
+  );
   return (changed.rowCount ?? 0) > 0;
 }
 

@@ -64,10 +64,10 @@ export const describeRollback = (
   pool: Pool,
   { fleet, n }: Carrier,
   ownership: Ownership | undefined,
-): Promise<{ text: string; refusal?: string | undefined }> =>
+): Promise<{ text: string; stuck: number; refusal?: string | undefined }> =>
   indexTransaction(pool, async (tx) => {
     const row = await readRollout(tx, fleet, n);
-    if (row === undefined) return { text: "the rollout no longer exists" };
+    if (row === undefined) return { text: "the rollout no longer exists", stuck: 0 };
     const scope = await readRollbackScope(tx, row);
     const found = await readReturns(tx, row, scope);
     const [{ returns }, refused] = [found, await refusedReturns(tx, { ownership }, fleet, found)];
@@ -82,7 +82,7 @@ export const describeRollback = (
       ...(refusal === undefined ? [] : [refusal]),
       ...(later.length > 0 ? [`also undoes ${later.map(nameOf).join(", ")}`] : []),
     ].join("; ");
-    return { text, refusal };
+    return { text, stuck, refusal };
   });
 
 async function readRefusals(db: Db, carriers: readonly Carrier[]): Promise<Map<Carrier, string>> {

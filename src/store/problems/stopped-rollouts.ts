@@ -1,5 +1,5 @@
 /** Reads why a rollout waits for a user. */
-import { mayForHosts } from "../../domain/explain/advise-controls.ts";
+import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { groupCauses, type CauseGroup } from "../../domain/explain/explain-groups.ts";
 import { countHosts } from "../../domain/explain/rollout-status.ts";
 import type { StoppedRollout, TroubledHost } from "../../domain/problems/stopped-rollout.ts";
@@ -122,7 +122,7 @@ export async function readStopped(db: Db, it: RolloutDetail, known?: Known): Pro
     vanished,
     ...(it.holds.data_flow?.flow === "no_evidence" && { failedBefore: await readFailedBefore(db, it) }),
     isUngated: it.policy.dataFlow === undefined,
-    groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayForHosts(control)) : []),
+    groups: known?.groups ?? (hasStopped ? groupCauses(await readEnds(db, fleet, n), mayOf(control)) : []),
     hosts: hasStopped ? await readHosts(db, it) : [],
   };
 }

@@ -1,5 +1,6 @@
 /** Updates the result of a finished rollback when its hosts roll back late. */
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
+import { shownState } from "../../domain/explain/rollout-status.ts";
 import { addAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { announce } from "../rollout/announce.ts";
@@ -32,11 +33,12 @@ export async function recordReturns(
     const ended = rows.length === 0 ? undefined : await getRollout(tx, fleet, n);
     if (ended === undefined) continue;
     const reason = describeOutcome(ended, "rolled_back");
+    const shown = shownState({ ...ended, state: "rolled_back" });
     await applyEvent(tx, first, { is: "recounted", reason }, now);
     await tx.query(
       "update fleets set held = held || jsonb_build_object('because', $3::text) where name = $1 and (held->>'n')::int = $2",
-      [fleet, n, whyBlocked(n, "rolled_back", reason)],
+      [fleet, n, whyBlocked(n, shown, reason)],
     );
-    await announce(tx, fleet, n, "rolled_back");
+    await announce(tx, fleet, n, shown);
   }
 }

@@ -2,7 +2,7 @@
  * Applies one control in one transaction: checks it against the locked row, applies, audits and announces it, and stores
  * the result under the idempotency key. The API and the worker both call this, so a pause works without a worker.
  */
-import { describeHolds } from "../../domain/rollout/blockers.ts";
+import { acceptsOneWay, describeHolds } from "../../domain/rollout/blockers.ts";
 import { checkOrder, isRecorded, isStop, pauseKeptBy, stopTimeMs } from "../../domain/rollout/control-order.ts";
 import { hasWork } from "../../domain/rollout/decide-wave.ts";
 import { pauseOf, type Attribution, type Holds, type Pause } from "../../domain/rollout/holds.ts";
@@ -21,6 +21,7 @@ import { overridden } from "../../domain/promotion/promotion.ts";
 import type { ControlDecision } from "../../domain/story/decisions.ts";
 import { waiveFlowGate } from "../data-flow/wave-flow.ts";
 import { setPromotion } from "../promotion/promotions.ts";
+import { acceptOneWay } from "../admission/one-way-hosts.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
@@ -120,10 +121,11 @@ const actionOf = ({ control }: ControlCall): string => `rollout.${control}`;
 const keyOf = (call: ControlCall): string => answerKey(call, requestIdOf(call));
 /** The legacy key format, without the principal. */
 const oldKeyOf = (call: ControlCall): string => answerKey(call, call.key);
-const detailOf = ({ wave, reason, via, extraKeys, acceptLoss }: ControlCall): Record<string, unknown> => ({
+const detailOf = ({ wave, reason, via, extraKeys, acceptLoss, reapply }: ControlCall): Record<string, unknown> => ({
   via,
   ...(extraKeys === undefined ? {} : { extraKeys }),
   ...(acceptLoss === undefined ? {} : { acceptLoss }),
+  ...(reapply === true && { reapply }),
   ...(wave === undefined ? {} : { wave }),
   ...(reason === undefined || reason === "" ? {} : { reason }),
 });
@@ -171,7 +173,7 @@ async function refuse(
 
 function describe(control: ControlName, holds: Holds, after: RolloutRow): string {
   if (control === "resume")
-    return `resumed (was: ${describeHolds(holds)})${after.holds.promotion === undefined ? "" : `; still ${after.reason}`}`;
+    return `resumed (was: ${describeHolds(holds)})${(after.holds.promotion ?? after.holds.no_rollback) === undefined ? "" : `; still ${after.reason}`}`;
   if (control === "approve" && after.state === "waiting_approval")
     return `your approval is recorded; ${after.reason} by a second person`;
   return after.next === null ? after.reason : `${after.reason}; next: ${after.next.what}`;
@@ -193,6 +195,7 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (row.holds.no_evidence !== undefined) await acceptOfflineHosts(tx, row);
     // Restart the analysis, which has not measured the retried hosts with the change.
     if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row, now);
+    if (acceptsOneWay(row.holds)) await acceptOneWay(tx, row);
     await measureAnew(tx, row, now);
     await applyEvent(tx, row, { is: "resumed" }, now);
     const pause = pauseOf(row.holds);

@@ -9,6 +9,7 @@ import { recordProblem } from "./recorded-problems.ts";
 import { readHeadline, readRefusal } from "./headline.ts";
 import type { BlockedChange } from "./rollouts.ts";
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
+import { shownState } from "../../domain/explain/rollout-status.ts";
 import { holdsTheEnd } from "../../domain/rollout/holds.ts";
 import { isOver, type FinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
@@ -72,9 +73,10 @@ export async function endRolloutRow(
   const parts = outcome === "failed" ? [headline, refusal, counted] : [warning, counted, refusal];
   const reason = because ?? parts.filter((part) => part !== undefined).join("; ");
   await applyEvent(tx, row, { is: "ended", outcome, reason }, now);
+  const notRolledBack = ended?.notRolledBack ?? 0;
+  const shown = shownState({ state: outcome, notRolledBack });
   const isCurrent = owner.changeKey === row.wantedKey;
-  if (outcome !== "succeeded" && outcome !== "superseded" && isCurrent)
-    await blockChange(tx, row, outcome, reason, now);
+  if (outcome !== "succeeded" && outcome !== "superseded" && isCurrent) await blockChange(tx, row, shown, reason, now);
   if (row.kind === "catch_up" && outcome === "aborted")
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
   if (row.kind === "catch_up") await unmarkWorkflow(tx, row);
@@ -89,11 +91,11 @@ export async function endRolloutRow(
   const object = `rollout/${fleet}/${n}`;
   await appendAudit(
     tx,
-    { principal: "system", action: "rollout.end", object, outcome: "accepted", detail: { outcome, reason } },
+    { principal: "system", action: "rollout.end", object, outcome: "accepted", detail: { outcome: shown, reason } },
     now,
   );
-  await noteRolloutEnd(tx, { ...row, notRolledBack: ended?.notRolledBack ?? 0 }, outcome, reason, now);
-  await announce(tx, fleet, n, outcome);
+  await noteRolloutEnd(tx, { ...row, notRolledBack }, shown, reason, now);
+  await announce(tx, fleet, n, shown);
 }
 
 /** An operator paused, aborted or rolled back after this end was decided. Their control wins. */

@@ -244,6 +244,10 @@ type ListFilter = {
   after?: ListPlace | undefined;
 };
 
+/** `shownState` in SQL, so that a filter finds a rollout under the state that the list shows. */
+export const SHOWN_STATE = `case when r.state = 'rolled_back' and (select sum(x."notRolledBack") > 0 from (select ${ROLLBACK_COUNTS}
+  from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by wave, phase) x) then 'failed' else r.state end`;
+
 /** Lists rollouts newest first, including catch-ups (n = 0). */
 export async function listRollouts(
   db: Db,
@@ -251,7 +255,7 @@ export async function listRollouts(
 ): Promise<(RolloutSummary & { place: ListPlace })[]> {
   const { rows } = await db.query<RawRollout & { createdUs: string }>(
     `select ${ROLLOUT}, (extract(epoch from r.created_at) * 1000000)::bigint::text as "createdUs" from rollouts r
-      where ($1::text is null or r.fleet = $1) and ($2::text[] is null or r.state = any($2)) and ($3::text is null or r.kind = $3)
+      where ($1::text is null or r.fleet = $1) and ($2::text[] is null or r.state = any($9::text[]) and ${SHOWN_STATE} = any($2)) and ($3::text is null or r.kind = $3)
         and ($4::bigint is null or (-(extract(epoch from r.created_at) * 1000000)::bigint, r.fleet, -r.n) > (-$4::bigint, $5, -$6::int))
         and ${withinLimit("$8", "r.fleet")}
       order by r.created_at desc, r.fleet, r.n desc limit $7`,
@@ -264,6 +268,7 @@ export async function listRollouts(
       after?.n ?? 0,
       limit,
       visible,
+      states?.includes("failed") === true ? [...states, "rolled_back"] : (states ?? null),
     ],
   );
   const counts = await countPhases(db, rows);
@@ -362,6 +367,7 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
            and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as unsuccessful,
        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and n = $2 and direction = 'back'
            and phase in ${IN_FLIGHT_PHASES}) as returning,
+       (select coalesce(sum(count), 0) > 0 from attempt_counts where fleet = $1 and n = $2 and direction = 'back') as "hasReturns",
        $2 = 0 or not exists (select from rollouts o where ${inOneSeries("o", "r")} and o.kind = 'change' and o.n > $2) as newest,
        $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent",
         case when r.next_fleet_n is null then null

@@ -5,8 +5,10 @@ import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
 import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
+import { SHOWN_STATE } from "../rollout/rollouts.ts";
 
-type Row = Omit<HostAttempt, "sinceMs" | "offeredMs" | "finishedMs"> & {
+export type ShownAttempt = HostAttempt & { shownState: HostAttempt["state"] };
+type Row = Omit<ShownAttempt, "sinceMs" | "offeredMs" | "finishedMs"> & {
   since: Date;
   offeredAt: Date | null;
   finishedAt: Date | null;
@@ -14,9 +16,9 @@ type Row = Omit<HostAttempt, "sinceMs" | "offeredMs" | "finishedMs"> & {
 const MAX_ATTEMPTS = 200;
 
 /** Returns at most 200 attempts: open ones first, then the newest. */
-export async function readHostAttempts(db: Db, host: string): Promise<HostAttempt[]> {
+export async function readHostAttempts(db: Db, host: string): Promise<ShownAttempt[]> {
   const { rows } = await db.query<Row>(
-    `select r.fleet, r.n, r.kind, r.commit, r.state, a.attempt, a.direction, a.wave, a.phase, t.from_version as "fromVersion",
+    `select r.fleet, r.n, r.kind, r.commit, r.state, ${SHOWN_STATE} as "shownState", a.attempt, a.direction, a.wave, a.phase, t.from_version as "fromVersion",
         t.to_version as "toVersion", encode(t.from_config_hash, 'hex') as "fromConfig",
         encode(t.to_config_hash, 'hex') as "toConfig", a.since, a.offered_at as "offeredAt", a.finished_at as "finishedAt",
         a.failure_class as "failureClass", exists (select from executor_jobs j join executor_targets e on e.job = j.id

@@ -112,7 +112,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
     name: "myriarch_rollout_waiting_since_timestamp_seconds",
     help:
       "When a fleet's rollout started waiting for an operator, by reason: approval, operator (paused), " +
-      "threshold, approval_timeout, revoked, no_evidence, earlier_stop, data_flow, analysis, promotion, " +
+      "threshold, approval_timeout, revoked, no_evidence, earlier_stop, data_flow, analysis, no_rollback, promotion, " +
       "window (none is long enough), other; absent if no rollout is waiting",
     labels: ["fleet", "reason"],
     rows: `select array[fleet, reason], extract(epoch from min(since)) from (

@@ -55,7 +55,6 @@ const HISTORIES = {
   "wave-no-evidence": "rollout/no-evidence/2/wave/0",
   "wave-data-flow": "rollout/data-flow/2/wave/0",
   "wave-analysis": "rollout/analysis/2/wave/0",
-  "rollback-fetch-unavailable": "rollback-fetch/otelcol-contrib/0.160.0/linux_amd64",
 };
 
 export async function recordStandalone(): Promise<void> {

@@ -56,7 +56,7 @@ async function rollOut(): Promise<void> {
 }
 
 beforeAll(async () => {
-  site = await prepareInstallation(["0.161.0"], (close) => closers.unshift(close));
+  site = await prepareInstallation(["0.160.0", "0.161.0"], (close) => closers.unshift(close));
   token = (await readFile(site.env.MYRIARCH_TOKEN_FILE, "utf8")).trim();
   await Promise.all([site.start("api"), site.start("worker")]);
   await site.simulate(1, () => undefined);

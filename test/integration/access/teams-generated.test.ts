@@ -29,8 +29,9 @@ async function commit(files: Record<string, string | null>, step: number): Promi
   await myrctl(["wait", "--commit", last, "--timeout", "5s"], ana);
 }
 async function rollBack(...what: string[]): Promise<void> {
-  const { code } = await myrctl(["rollback", ...what, "--reason", "generated"], ana);
-  rollbacks += Number(code === 0);
+  const { code, out } = await myrctl(["rollback", ...what, "--reason", "generated"], ana);
+  // A rollback that leaves hosts behind has started too, although it exits with 1.
+  rollbacks += Number(code === 0 || /Cannot return|some hosts keep the change/.test(out));
 }
 const ACTIONS: Record<string, (step: number) => Promise<void>> = {
   repair: (step) =>

@@ -210,7 +210,7 @@ describe("two teams without a global role", { timeout: PATIENCE_MS }, () => {
     expect(fleets).toMatchObject([{ rollout, message: expect.stringMatching(/^returns 0 hosts; 2 /) }]);
     expect(await json(site.env, "rollback", "web", "--dry-run")).toMatchObject({ returning: 2, groups: warned });
 
-    expect((await myrctl(["rollback", "web", "--reason", "test"], ana)).code).toBe(0);
+    expect((await myrctl(["rollback", "web", "--reason", "test"], ana)).code).toBe(1);
     await ended();
     expect(await call(ana, `rollouts/${rollout}/targets`)).toContain("destination_not_allowed");
     await myrctl(["retry", rollout, "--reason", "test"], ana);

@@ -137,7 +137,7 @@ describe("rollouts", () => {
       back: 1,
       notRolledBack: 1,
     });
-    expect((await told()).at(-1)).toMatchObject({ kind: "rollout_rolled_back", notRolledBack: 1 });
+    expect((await told()).at(-1)).toMatchObject({ kind: "rollout_failed", notRolledBack: 1 });
   });
 
   test("a rollout that updates no host notifies that it failed and that the fleet is blocked", async () => {

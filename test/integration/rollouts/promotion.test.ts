@@ -127,7 +127,7 @@ test("production starts after the soak, and a rollback of staging holds it betwe
   await world.control("rollback", { reason: "as in staging" });
   expect((await world.state(1, "rolled_back")).counts).toMatchObject({ succeeded: 1, cancelled: 1 });
   expect(await world.hosts.versions()).toEqual({ "0.160.0": 3 });
-  expect((await world.control("retry")).answer.state).toBe("paused");
+  expect((await world.control("retry", { reapply: true, reason: "a false alarm" })).answer.state).toBe("paused");
 });
 
 test("a soak is shown, lets no change reach a host, restarts if a leader's collector restarts, and only promote skips it, once", async () => {

@@ -1,10 +1,11 @@
-/** A rollout fetches the archives of the versions that its hosts run, and starts without those that it cannot get. */
+/** A rollout fetches the archives of the versions that its hosts run, and is held without those that it cannot get. */
 import { randomBytes } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
+import { pokeReconcile, startFetch } from "../../../src/activities/start-workflows.ts";
+import { createRolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
 import { recordHistory } from "../../../src/demo/tour/record.ts";
 import { assetName } from "../../../src/domain/artifact/asset.ts";
 import { ROLLBACK_FETCH } from "../../../src/domain/artifact/rollback-fetch.ts";
@@ -66,6 +67,11 @@ async function publishHanging(version: string): Promise<(status: number) => void
 }
 const reaches = (fleet: string, facts: object) =>
   expect.poll(() => getRollout(world.pool, fleet, 1)).toMatchObject(facts);
+function control(fleet: string, name: "resume", reason: string): Promise<unknown> {
+  const { pool, client } = world;
+  const controls = createRolloutControls({ pool, client, now: () => new Date(), deadlineMs: 60_000 });
+  return controls.control(fleet, 1, name, { reason }, "ada", `${fleet} ${name}`);
+}
 const waysBack = async (fleet: string, n = 1) =>
   Object.fromEntries((await listTargets(world.pool, fleet, n, {})).map((it) => [it.hostName, it.wayBack]));
 const fetchOf = (version: string): string => WORKFLOW_IDS.rollbackFetch("otelcol-contrib", version, "linux_amd64");
@@ -104,7 +110,7 @@ test("the first offer waits for the archive of the running version, and a late h
   await expect.poll(() => waysBack("edge", 0)).toEqual({ late: "yes" });
 });
 
-test("a source that lacks a release, has wrong bytes, fails or hangs raises no alarm, and is retried", async () => {
+test("a source that lacks a release, has wrong bytes, fails or hangs holds the rollout, raises no other alarm, and is retried", async () => {
   const [absent, wrong, failing, hanging] = ["0.150.0", "0.151.0", "0.152.0", "0.153.0"] as const;
   await writeFile(`${world.mirror}/v${wrong}/${assetName(await world.publish(wrong))}`, "other bytes");
   (await publishHanging(failing))(503);
@@ -116,12 +122,16 @@ test("a source that lacks a release, has wrong bytes, fails or hangs raises no a
     ROLLBACK_FETCH.silenceMs,
   ]);
   stoppedMs = undefined;
+  await reaches("lab", { state: "paused", holds: { no_rollback: { reason: mentioning(absent, 4) } } });
+  expect(hosts.sent).toEqual([]);
+  await control("lab", "resume", "upstream has no such archive");
   await reaches("lab", { state: "succeeded", counts: { succeeded: 4 } });
 
   expect(await Promise.all([absent, wrong, failing].map(resultOf))).toEqual(
     ["artifact_incomplete", "digest_mismatch", "artifact_unreachable"].map((code) => ({ code })),
   );
   expect(new Set(Object.values(await waysBack("lab")))).toEqual(new Set(["no_way_back"]));
+  await keep("rollback-fetch-unavailable", fetchOf(absent));
   const alarms = await world.pool.query(
     `select version from releases where version < '0.159' union all select kind from notices
      union all select kind from notifications where kind like 'artifact%'`,
@@ -136,4 +146,12 @@ test("a source that lacks a release, has wrong bytes, fails or hangs raises no a
   await expect
     .poll(() => waysBack("lab"))
     .toEqual({ [absent]: "no_way_back", [wrong]: "no_way_back", [failing]: "yes", [hanging]: "yes" });
+});
+
+test("the hold ends when the archive arrives [C29]", async () => {
+  await rollOut("plant", ["0.140.0"]);
+  await reaches("plant", { state: "paused", holds: { no_rollback: { reason: mentioning("0.140.0", "linux_amd64") } } });
+  expect(hosts.sent).toEqual([]);
+  await startFetch(world.client, await world.publish("0.140.0"));
+  await reaches("plant", { state: "succeeded", counts: { succeeded: 1 } });
 });

@@ -47,6 +47,8 @@ async function given(depots: number, count: number, minCopies = 1): Promise<void
   await world.register();
   await world.startWorker();
   await world.publish("0.161.0");
+  // These tests count the copies of one archive, so their rollouts are accepted without one for a rollback.
+  await world.pool.query("alter table rollouts alter one_way_versions set default '{0.161.0}'");
 }
 async function commit(policy: Record<string, unknown>): Promise<void> {
   const [id, objects] = [randomBytes(20).toString("hex"), objectsFor(FLEET, "0.161.0", policy, {}, {})];

@@ -141,7 +141,7 @@ export class Player {
     const rollout = step.on === "catch-up" ? undefined : own.at(step.on === "older" ? -2 : -1);
     const on = step.on === "catch-up" ? this.#world.catchUpOf(fleet) : rollout?.shown;
     if (on === undefined) return;
-    const applied = await this.#world.control(step.do, { on, by: step.by ?? "ada" });
+    const applied = await this.#world.insist(step.do, { on, by: step.by ?? "ada" });
     if (applied.outcome === "applied" && applied.changed) reached.add(`control ${step.do}`);
     else if (rollout !== undefined) checkIgnored(this.#oracle, step.do, rollout, applied);
   }
@@ -211,7 +211,7 @@ export class Player {
       if (on.n === 0 || (!isOpen(on) && behind.some((host) => world.fleetOf(host)?.fleet === on.fleet)))
         asks.push(["retry", "ada"]);
       for (const [control, by] of asks) {
-        const applied = await world.control(control, { on, by });
+        const applied = await world.insist(control, { on, by });
         if (applied.outcome === "applied" && applied.changed) return true;
       }
     }

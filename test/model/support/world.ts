@@ -181,6 +181,13 @@ export class World {
     return applied;
   }
 
+  /** Acts like a user who sends a refused `retry` again with `--reapply`, if the refusal names that flag. */
+  async insist(control: ControlName, options: ControlOptions): Promise<Applied> {
+    const applied = await this.control(control, options);
+    const needsFlag = applied.outcome === "refused" && applied.because.includes("--reapply");
+    return needsFlag ? this.control(control, { ...options, reapply: true }) : applied;
+  }
+
   /** Acts like `myrctl rollback FLEET [--to N]`. Returns whether the server has started a rollback. */
   async rollBackFleet(fleet: string, to?: number): Promise<boolean> {
     const chosen = await chooseRollback(this.#database.pool, fleet, to);

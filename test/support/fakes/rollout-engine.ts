@@ -81,7 +81,13 @@ export function createEngine(waves: readonly EngineWave[], hosts: number, cap: n
     rows: createRows(waves, hosts),
     offers: [],
     control: (name, by, reason) => {
-      const verdict = checkControl(viewOf(engine.rows), { control: name, principal: by, reason, via: "api" });
+      const verdict = checkControl(viewOf(engine.rows), {
+        control: name,
+        principal: by,
+        reason,
+        via: "api",
+        reapply: true,
+      });
       if (verdict.do === "apply") applyControl(engine.rows, name, by);
       goOn(engine, cap);
       return verdict;

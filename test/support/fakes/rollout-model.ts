@@ -48,6 +48,8 @@ export const isFinal = (state: string): boolean => FINAL.includes(state);
 /** Predicts whether the engine applies, ignores or refuses a control in the given state. */
 export function expected(control: Control, at: Seen, hasReason: boolean): Expected {
   if (isFinal(at.state)) {
+    // Every retry of these sequences has `reapply`.
+    if (control === "retry" && at.ending === "rollback" && !hasReason) return "refuse";
     if (control === "retry")
       return (at.unsuccessful > 0 || at.state !== "succeeded") && at.returning === 0 ? "apply" : "refuse";
     if (control === "rollback") return at.state === "succeeded" || at.updated > 0 ? "apply" : "refuse";

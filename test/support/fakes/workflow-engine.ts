@@ -67,7 +67,7 @@ export function createWorkflowEngine(
   const view = (): RolloutView => showRows(fleet, rows);
   const answers = new Map<string, Applied>();
   const judge = (control: ControlName, by: string, reason: string | undefined): Verdict => {
-    const verdict = checkControl(viewOf(rows), { control, principal: by, reason, via: "api" });
+    const verdict = checkControl(viewOf(rows), { control, principal: by, reason, via: "api", reapply: true });
     if (verdict.do === "apply") applyControl(rows, control, by);
     changed();
     return verdict;

@@ -37,6 +37,7 @@ export async function startDistributionWorld(onEnd: OnEnd) {
   const { root } = it;
   const releases = releasesIn(root, await openSigningAuthority(join(root, "authority")));
   await releases.shell("cosign generate-key-pair");
+  for (const kind of SIGNERS) await releases.publish(kind, FIRST_VERSION);
   await writeFile(join(root, "mirror-token"), `${MIRROR_TOKEN}\n`);
   await editYaml(
     it.server.configFile,

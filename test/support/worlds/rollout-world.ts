@@ -58,7 +58,7 @@ export type World = {
   ): Promise<string>;
   control(
     control: Control,
-    input?: { reason?: string; wave?: string },
+    input?: { reason?: string; wave?: string; reapply?: boolean },
     n?: number,
   ): ReturnType<RolloutControls["control"]>;
   signal(control: Control, input?: { by?: string; reason?: string; wave?: string }, n?: number): Promise<void>;

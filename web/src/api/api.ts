@@ -86,7 +86,7 @@ export const signOut = async (): Promise<{ signOutUrl?: string | null } | null> 
 
 export const rolloutPath = (fleet: string, n: number): string => `/rollouts/${encodeURIComponent(fleet)}/${n}`;
 
-export type ControlAsk = { reason?: string; wave?: string; acceptLoss?: string[] };
+export type ControlAsk = { reason?: string; wave?: string; acceptLoss?: string[]; reapply?: boolean };
 /** Sends a rollout control. Repeating it with the same key has no further effect. */
 export const sendControl = (
   of: { fleet: string; n: number; name: ControlName },

@@ -8,6 +8,7 @@ const LABELS: Readonly<Record<string, string>> = {
   ended: "Finished",
   earlier_stop: "Stopped earlier",
   held: "Blocked",
+  no_rollback: "No rollback possible",
   no_way_back: "No rollback target",
   ok: "OK",
   rollback: "Roll back",

@@ -12,7 +12,6 @@ import { failure } from "../../../domain/errors.ts";
 import * as schemas from "../../../domain/api-schemas/agent.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import type { HostAttempt } from "../../../domain/explain/explain-walk.ts";
 import {
   countFacets,
   countMatching,
@@ -23,7 +22,7 @@ import {
   type AgentView,
 } from "../../../store/agent/agent-list.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
-import { readHostAttempts } from "../../../store/views/host-attempts.ts";
+import { readHostAttempts, type ShownAttempt } from "../../../store/views/host-attempts.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { chooseBaseUrl } from "../../downloads/base-url.ts";
 import { readCursor, writeCursor } from "../../http/cursor.ts";
@@ -316,11 +315,11 @@ const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof schem
 
 const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
 
-const showAttempt = (it: HostAttempt): z.output<typeof schemas.agentAttempts>["items"][number] => ({
+const showAttempt = (it: ShownAttempt): z.output<typeof schemas.agentAttempts>["items"][number] => ({
   fleet: it.fleet,
   n: it.n,
   kind: it.kind,
-  rolloutState: it.state,
+  rolloutState: it.shownState,
   commit: it.commit,
   attempt: it.attempt,
   direction: it.direction,

@@ -318,7 +318,6 @@ const rolloutView = (it: NewestRollout | undefined): FleetView["rollout"] =>
     ? null
     : {
         n: it.n,
-        state: it.state as RolloutState,
         reason: it.reason,
         createdAt: it.createdAt.toISOString(),
         finishedAt: it.finishedAt?.toISOString() ?? null,

@@ -21,7 +21,7 @@ import { readNextWave } from "../../../store/views/next-wave.ts";
 import { readFailed, readFailures } from "../../../store/views/rollout-failures.ts";
 import { readRolloutLog } from "../../../store/views/rollout-log.ts";
 import { readShortRows } from "../../../store/views/rollout-rows.ts";
-import { mayForHosts } from "../../../domain/explain/advise-controls.ts";
+import { mayOf } from "../../../domain/explain/advise-controls.ts";
 import { readControlView, readRollout, type RolloutRow } from "../../../store/rollout/rollouts.ts";
 import { readCursor, writeCursor } from "../../http/cursor.ts";
 
@@ -45,7 +45,7 @@ export const rolloutPageRoutes =
       handler: async (request) => {
         const control = await readControlView(pool, await must(pool, request.params));
         const rows = await readFailures(pool, request.params.fleet, request.params.n);
-        const { groups, rest: left } = groupFailures(rows, mayForHosts(control));
+        const { groups, rest: left } = groupFailures(rows, mayOf(control));
         return { count: sumOf(rows), groups: groups.map(showGroup), rest: left };
       },
     });

@@ -23,8 +23,7 @@ export function addControls(parent: Command, context: Context): void {
         new Option("--wave <name>", "Fail unless this is the wave that is waiting").hideHelp(control !== "approve"),
       )
       .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once");
-    if (control === "retry")
-      command.option("--reapply", "Roll the change out again, although its rollback has failed on some hosts");
+    if (control === "retry") command.option("--reapply", "Roll out a change that was rolled back; needs --reason");
     if (control === "resume")
       command.option(
         "--accept-loss <service>",
@@ -75,11 +74,11 @@ const DETAILS: Partial<Record<ControlName, string>> = {
     "After a loss of data, it first prints the affected services. It is refused unless --accept-loss names each lost one.",
   pause: "No new offers are made until you resume. This also stops a rollback.",
   retry:
-    "If a rollback has failed on some hosts, this repeats the rollback. After any other rollback, it rolls the change out again.",
+    "If a rollback has failed on some hosts, this repeats the rollback. A change that was rolled back is rolled out again only with --reapply.",
   promote: "This covers one rollout. A new stop in the leading fleet holds the rollout again.",
   "skip-window": "This covers one rollout, and lifts no freeze. The next rollout and the catch-up keep their windows.",
   rollback:
-    "With a fleet, this undoes the newest change that reached a host. With a rollout, it undoes that rollout and all later ones. It prints a preview first, and does not ask for confirmation.",
+    "With a fleet, this undoes the newest change that reached a host. With a rollout, it undoes that rollout and all later ones. It prints a preview first, and does not ask for confirmation. It exits with 1 if a host cannot return.",
   abort:
     "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
 };
@@ -100,7 +99,10 @@ async function showEvidence(
   for (const warning of rollout?.warnings ?? []) context.io.err(`Warning: ${plain(warning)}`);
   for (const it of acceptLoss.filter((one) => rollout !== undefined && rollout.services?.lost.includes(one) !== true))
     context.io.err(`Warning: ${plain(it)} is not among the lost services, so its loss is not accepted.`);
-  const resume = rollout?.services && rollout.controls.find((it) => it.name === "resume" && it.allowed);
+  const isOneWay = rollout?.holds["no_rollback"] !== undefined;
+  const resume = (isOneWay ? rollout : rollout?.services && rollout)?.controls.find(
+    (it) => it.name === "resume" && it.allowed,
+  );
   if (control === "resume") return resume && say(`Resume: ${resume.effect}`);
   const delivery = rollout?.delivery;
   const params = { path: { name: path.fleet } };

@@ -50,7 +50,8 @@ test("a fleet's rollback prints the preview, and is bound to the previewed rollo
     ["/fleets/demo/rollback?to=0", "GET"],
     ["/fleets/demo/rollback", { reason: "bad", to: 0, rollout: "demo/1" }],
   ]);
-  expect(code).toBe(0);
+  // One host of the preview cannot return.
+  expect(code).toBe(1);
   await expect(out).toMatchFileSnapshot("../../golden/rollback.txt");
 });
 

@@ -46,17 +46,27 @@ async function rollBack(context: Context, name: string, { to, dryRun, ...options
     return context.exitCode(preview.allowed ? 0 : 1);
   }
   if ("n" in subject) {
-    if (context.format() === "table") await announce(context, read);
-    return sendControl(context, "rollback", name, options);
+    const preview = await announce(context, read);
+    await sendControl(context, "rollback", name, options);
+    return failIfIncomplete(context, preview);
   }
   const { reason, idempotencyKey } = options;
   if (reason === undefined) throw new UsageError("a rollback needs --reason; to see only the preview, add --dry-run");
-  const rollout = await announce(context, read);
+  const preview = await announce(context, read);
+  const rollout = preview?.rollout ?? null;
   const body = { reason, ...subject.query, ...(rollout !== null && { rollout }) };
   const answer = await withKey(context, idempotencyKey, (header) =>
     answered(api.POST("/api/v1/fleets/{name}/rollback", { params: { path: { name }, header }, body })),
   );
   context.show(answer, () => describeAnswer(plain(answer.rollout), answer));
+  failIfIncomplete(context, preview);
+}
+
+/** The rollback still stops the change and returns the other hosts, but a script must not take it for a success. */
+function failIfIncomplete(context: Context, preview: Preview | null): void {
+  if (preview?.allowed !== true || preview.cannotReturn === 0) return;
+  context.io.err(`The rollback is incomplete: ${plural(preview.cannotReturn, "host")} cannot return.`);
+  context.exitCode(1);
 }
 
 function subjectOf(name: string, to: string | undefined): Subject {
@@ -70,12 +80,12 @@ function subjectOf(name: string, to: string | undefined): Subject {
   return { fleet: name, query: { to: Number(to) } };
 }
 
-/** Prints the preview and returns its rollout. Only the control itself may refuse a rollback, so this never fails. */
-async function announce(context: Context, read: (client: Api) => Promise<Preview>): Promise<string | null> {
+/** Prints the preview and returns it. Only the control itself may refuse a rollback, so this never fails. */
+async function announce(context: Context, read: (client: Api) => Promise<Preview>): Promise<Preview | null> {
   try {
     const preview = await read(await context.api(PREVIEW_MS));
     if (preview.allowed) context.io[context.format() === "table" ? "out" : "err"](`${describePreview(preview)}\n`);
-    return preview.rollout;
+    return preview;
   } catch (error) {
     context.io.err(`Sending the rollback without a preview: ${plain(error instanceof Error ? error.message : null)}`);
     return null;

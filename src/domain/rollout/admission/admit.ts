@@ -24,6 +24,10 @@ export type HostReadiness = {
   isInstalling: boolean;
   /** No reachable depot has the archive that the host needs. */
   isArchiveLost: boolean;
+  /** The host could not be rolled back from its new version, and no user has accepted that. */
+  isOneWay: boolean;
+  /** Needed only with `isOneWay`. */
+  hasUpdater: boolean;
   /** Set if the fleet's catch-up still has to offer this host a first configuration or a late rollback. */
   dueFirst: Intent | null;
   /** Null if the policy names no failure domain. */
@@ -187,6 +191,15 @@ export const WAITS = {
     message: "the next fleet does not receive at an exporter's new endpoint yet",
     applies: queued((it) => isChecked(it) && it.queue.hasClosedEndpoint),
     stopsQueue: true,
+  },
+  no_rollback: {
+    message: "the host could not be rolled back, because the server has no signed archive of the version that it runs",
+    // Without an updater, only the planned offer shows whether an executor takes the host, or it is refused.
+    applies: (it) =>
+      (it.stage === "turn" || it.stage === "opening") &&
+      isChecked(it) &&
+      it.host.isOneWay &&
+      (it.stage === "turn" ? it.host.hasUpdater : it.offer.refusal === undefined),
   },
   last_delivering: {
     message: "the host keeps the old state until a changed host has passed its check with the same traffic",

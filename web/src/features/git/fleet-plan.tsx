@@ -117,7 +117,12 @@ const PlanFacts = ({ plan }: { plan: FleetPlan }) => (
     {plan.withoutWayBack > 0 && (
       <Fact term="No rollback target">
         <Hosts hosts={plan.withoutWayBackHosts} total={plan.withoutWayBack} />
-        {plan.up + plan.down > 0 && <div>The rollout first fetches missing archives, if the source has them.</div>}
+        {plan.up + plan.down > 0 && (
+          <div>
+            The rollout first fetches missing archives. If the source lacks one, it pauses until you upload it or
+            resume.
+          </div>
+        )}
       </Fact>
     )}
     {plan.joiners > 0 && <Fact term="Joining">{plural(plan.joiners, "host")}, in the active rollout’s last wave</Fact>}

@@ -39,7 +39,7 @@ function reveal(element: HTMLElement | null): void {
 type Props = { rollout: Rollout; control: Control; disabledReason: string | null; onClose: () => void };
 
 export function ControlDialog({ rollout, control, disabledReason, onClose }: Props) {
-  const { name, needsReason } = control;
+  const { name, needsReason, needsReapply = false } = control;
   const label = CONTROL_LABELS[name];
   // An approval stays bound to the wave that waited when the dialog opened.
   const [wave] = useState(() => waveOf(rollout, name));
@@ -47,13 +47,15 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
   const [reason, setReason] = useState("");
   const [isReady, setIsReady] = useState(name !== "approve");
   const [acceptLoss, setAcceptLoss] = useState<string[]>([]);
-  const request = useSendControl({ fleet: rollout.fleet, n: rollout.n, name, wave, acceptLoss }, onClose);
+  const [reapply, setReapply] = useState(false);
+  const request = useSendControl({ fleet: rollout.fleet, n: rollout.n, name, wave, acceptLoss, reapply }, onClose);
   const isSending = request.sentAt !== undefined;
   const hasChanged = name !== "pause" && !isSending && fingerprint(rollout, name) !== seen;
   const isDisabled = !isReady || isSending || hasChanged || disabledReason !== null;
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     if (isDisabled) return;
+    if (needsReapply && !reapply) return request.setError("Confirm that hosts get this change again.");
     if (needsReason && reason.trim() === "") return request.setError("Enter a reason.");
     void request.send(reason.trim());
   };
@@ -65,6 +67,12 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
         <Consequences rollout={rollout} control={control} wave={wave} onReady={setIsReady} />
         {name === "resume" && (
           <AcceptLoss lost={rollout.services?.lost ?? []} accepted={acceptLoss} onChange={setAcceptLoss} />
+        )}
+        {needsReapply && (
+          <label className="check">
+            <input type="checkbox" checked={reapply} onChange={({ target }) => setReapply(target.checked)} />
+            <span>Reapply the change that was rolled back</span>
+          </label>
         )}
         <Reason isRequired={needsReason} value={reason} onChange={setReason} />
         {hasChanged && <Changed rollout={rollout} onAcknowledge={() => setSeen(fingerprint(rollout, name))} />}
@@ -79,7 +87,9 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
           {request.sentAt !== undefined && <Waiting since={request.sentAt} />}
           {request.error !== "" && <span ref={reveal}>{request.error}</span>}
         </p>
-        <DialogButtons aside={<Copy what="as myrctl" text={asCommand(rollout, name, reason, wave, acceptLoss)} />}>
+        <DialogButtons
+          aside={<Copy what="as myrctl" text={asCommand(rollout, name, reason, wave, acceptLoss, reapply)} />}
+        >
           <button type="button" data-autofocus={startsOnCancel} onClick={onClose}>
             Cancel
           </button>

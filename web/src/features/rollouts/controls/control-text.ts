@@ -17,7 +17,7 @@ export const UNDO_HINTS: Record<ControlName, string> = {
   pause: "You can resume at any time.",
   resume: "You can pause again at any time.",
   retry: "You can pause at any time.",
-  rollback: "Rolled back hosts get the change again only after a retry or a new commit.",
+  rollback: "Rolled back hosts get the change again only if you reapply it, or with a new commit.",
   abort: "A retry needs every approval again.",
   promote: "The next rollout waits for promotion again.",
   "skip-window": "You can pause at any time. The next rollout and the catch-up wait for a window again.",
@@ -82,9 +82,10 @@ export function asCommand(
   reason: string,
   wave?: string,
   acceptLoss: readonly string[] = [],
+  reapply = false,
 ): string {
   const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
   const accepted = acceptLoss.map((it) => ` --accept-loss ${quote(it)}`).join("");
   const quoted = reason.trim() === "" ? "" : ` --reason ${quote(reason.trim())}`;
-  return `myrctl rollouts ${name} ${of.fleet}/${of.n}${wave === undefined ? "" : ` --wave ${wave}`}${accepted}${quoted}`;
+  return `myrctl rollouts ${name} ${of.fleet}/${of.n}${wave === undefined ? "" : ` --wave ${wave}`}${accepted}${reapply ? " --reapply" : ""}${quoted}`;
 }

@@ -7,7 +7,14 @@ import { serverNow } from "../../../app/clock.ts";
 import { recordResult } from "./control-results.tsx";
 import { answerText, CONTROL_LABELS } from "./control-text.ts";
 
-type Request = { fleet: string; n: number; name: ControlName; wave: string | undefined; acceptLoss: string[] };
+type Request = {
+  fleet: string;
+  n: number;
+  name: ControlName;
+  wave: string | undefined;
+  acceptLoss: string[];
+  reapply: boolean;
+};
 type Sender = {
   /** Set while a request has no answer. */
   sentAt: number | undefined;
@@ -17,7 +24,7 @@ type Sender = {
   send: (reason: string) => Promise<void>;
 };
 
-export function useSendControl({ wave, acceptLoss, ...control }: Request, onAccepted: () => void): Sender {
+export function useSendControl({ wave, acceptLoss, reapply, ...control }: Request, onAccepted: () => void): Sender {
   const { fleet, n, name } = control;
   const [idempotencyKey] = useState(newIdempotencyKey);
   const [sentAt, setSentAt] = useState<number>();
@@ -41,6 +48,7 @@ export function useSendControl({ wave, acceptLoss, ...control }: Request, onAcce
         ...(reason !== "" && { reason }),
         ...(wave !== undefined && { wave }),
         ...(acceptLoss.length > 0 && { acceptLoss }),
+        ...(reapply && { reapply }),
       };
       const answer = await sendControl(control, body, idempotencyKey);
       isWaiting.current = false;
