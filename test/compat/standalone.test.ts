@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { readFile, readlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { editYaml, openDemoRepository } from "../../src/demo/stage/repository.ts";
 import type { WatchedReport } from "../../src/domain/api-schemas/watched.ts";
 import { COUNTING_NAME } from "../../src/domain/collector/counting.ts";
@@ -58,6 +58,7 @@ const SINCE_0_5 = { ...AWAITING_USER, "deleted/2": "paused operator", "vanished/
 const SINCE_0_6 = { "ungated/2": "waiting_approval", "silenced/2": "paused data_flow" };
 /** The rollouts whose data flow checks are decided after the upgrade, without a user. */
 const UNDECIDED = new Set(["passing/2", "failing/2", "outage/2", "overdue/2"]);
+const SIMULATED = /-\d{4}$/;
 const SERVICES = ["audit", "checkout", "payments", "search"];
 /** The fleets with traffic, and those of teams. They have tests of their own. */
 const OTHER_FLEETS = /^(declared|dropping|forecast|spent|losing|ungated|minimal|counted|silenced|pay-|shop-)/;
@@ -144,15 +145,15 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   if (release === latestRelease())
     test.each(recordedAnswers().standalone.map((answer) => [answer.command, answer] as const))(
       "keeps the exit code and JSON fields of %s",
-      async (command, recorded) => {
-        // This field appears only once a failing host has reported to the new server.
-        if (recorded.shape?.["$[].notDelivering"] !== undefined)
-          await untilEqual(async () => (await list("/agents?view=not_delivering")).length > 0, true);
-        expectSameAnswer(recorded, await answerTo(command, release, it.path, it.env));
-      },
+      // Some fields appear only once the hosts have reported to the new server. The commands change nothing.
+      (command, recorded) =>
+        vi.waitFor(async () => expectSameAnswer(recorded, await answerTo(command, release, it.path, it.env)), {
+          timeout: 120_000,
+          interval: 1_000,
+        }),
     );
 
-  test("shows every stored fleet, rollout and host", async () => {
+  test("shows every stored fleet and rollout, and each kind of host", async () => {
     const routes = [
       "/tokens/api",
       "/tokens/enrollment",
@@ -162,10 +163,11 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
       ...(await list<{ name: string }>("/fleets")).map(({ name }) => `/fleets/${name}`),
       ...Object.keys(await laterRollouts()).flatMap((name) => [`/rollouts/${name}`, `/rollouts/${name}/targets`]),
       ...(await agentsOf(it))
-        .filter(({ kind, firstInstall }) => kind !== "updater" || firstInstall)
+        .filter(({ hostName }) => hostName === DEPARTED_HOST || !SIMULATED.test(hostName))
         .flatMap(({ uid }) => [`/agents/${uid}`, `/agents/${uid}/explain`]),
     ];
     for (const route of routes) await expect(it.get(route), route).resolves.toBeDefined();
+    await control(it, "hosts versions");
   });
 
   if (isFormat3(release)) {
