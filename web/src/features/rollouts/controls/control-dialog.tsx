@@ -60,6 +60,7 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
     void request.send(reason.trim());
   };
   const title = `${label} ${wave === undefined ? "" : `wave “${wave}” of `}${nameOf(rollout)}`;
+  const command = asCommand(rollout, name, reason, wave, acceptLoss, reapply);
   const startsOnCancel = isDangerous(name) || name === "approve";
   return (
     <Dialog title={title} onClose={onClose} wide={name === "approve"}>
@@ -68,12 +69,7 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
         {name === "resume" && (
           <AcceptLoss lost={rollout.services?.lost ?? []} accepted={acceptLoss} onChange={setAcceptLoss} />
         )}
-        {needsReapply && (
-          <label className="check">
-            <input type="checkbox" checked={reapply} onChange={({ target }) => setReapply(target.checked)} />
-            <span>Reapply the change that was rolled back</span>
-          </label>
-        )}
+        {needsReapply && <Reapply isChecked={reapply} onChange={setReapply} />}
         <Reason isRequired={needsReason} value={reason} onChange={setReason} />
         {hasChanged && <Changed rollout={rollout} onAcknowledge={() => setSeen(fingerprint(rollout, name))} />}
         {disabledReason !== null && !isSending && (
@@ -87,9 +83,7 @@ export function ControlDialog({ rollout, control, disabledReason, onClose }: Pro
           {request.sentAt !== undefined && <Waiting since={request.sentAt} />}
           {request.error !== "" && <span ref={reveal}>{request.error}</span>}
         </p>
-        <DialogButtons
-          aside={<Copy what="as myrctl" text={asCommand(rollout, name, reason, wave, acceptLoss, reapply)} />}
-        >
+        <DialogButtons aside={<Copy what="as myrctl" text={command} />}>
           <button type="button" data-autofocus={startsOnCancel} onClick={onClose}>
             Cancel
           </button>
@@ -143,6 +137,13 @@ function Consequences({ rollout, control, wave, onReady }: ConsequencesProps) {
     </>
   );
 }
+
+const Reapply = ({ isChecked, onChange }: { isChecked: boolean; onChange: (isChecked: boolean) => void }) => (
+  <label className="check">
+    <input type="checkbox" checked={isChecked} onChange={({ target }) => onChange(target.checked)} />
+    <span>Reapply the change that was rolled back</span>
+  </label>
+);
 
 type ReasonProps = { isRequired: boolean; value: string; onChange: (value: string) => void };
 
