@@ -219,9 +219,9 @@ export const rolloutDetail = rolloutSummary.extend({
   delivery: rolloutDelivery
     .exactOptional()
     .describe(
-      "Whether the updated hosts deliver data now, with or without `dataFlow`. Absent if no host is updated, after a later rollout has started, and while a wave runs with over 1,000 updated hosts.",
+      "Whether the updated hosts deliver data now. Absent if no host is updated, after a later rollout has started, and while a wave runs with over 1,000 updated hosts.",
     ),
-  checksDataFlow: z.boolean().describe("True if the rollout's policy has `dataFlow`."),
+  checksDataFlow: z.boolean().describe("False if the rollout runs without the data flow gate."),
   forecasts: forecastResults.exactOptional(),
   services: rolloutServices.exactOptional(),
   warnings: z

@@ -56,7 +56,7 @@ export type Signs = {
   /** A rollback would abandon this exporter's queue on disk. */
   strands?: string | undefined;
   /** What the updated hosts show that no hold covers. `failing`: they lose data, but nothing points to the change. `offline`: all are offline or hang. `vanished`: one may be dropping a service. */
-  flow?: "open" | "harmful" | "tolerated" | "failing" | "offline" | "vanished" | undefined;
+  flow?: "failing" | "offline" | "vanished" | undefined;
 };
 /** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
 export type Advice = { controls: ControlName[]; primary: ControlName | null };

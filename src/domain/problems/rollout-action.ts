@@ -30,7 +30,6 @@ const FOR_LACK: Record<Lack, string> = {
 };
 
 const BEFORE_CONTINUING = {
-  open: "wait until the data flow of the updated hosts is measured, which usually takes a minute or two",
   failing: "do not continue the rollout until its updated hosts deliver their data",
   offline: "do not continue the rollout while all its updated hosts are offline or hang",
   vanished: "wait until that service sends again; otherwise the rollout is held within minutes",
@@ -50,15 +49,8 @@ export function actionOf(it: StoppedRollout, signs: Signs): Action {
     return advice(
       `commit a fix that keeps exporter ${signs.strands} and its storage; a rollback would abandon its queue on disk`,
     );
-  if (signs.flow === "tolerated" || (signs.flow === "harmful" && primary === null))
-    return advice(`unless this is intended, ${FIX}`);
   if (primary === null && advise(it.control, { ...signs, flow: undefined }).primary !== null)
-    return advice(
-      BEFORE_CONTINUING[
-        signs.flow === "open" || signs.flow === "offline" || signs.flow === "vanished" ? signs.flow : "failing"
-      ],
-      `myrctl status ${it.fleet}`,
-    );
+    return advice(BEFORE_CONTINUING[signs.flow ?? "failing"], `myrctl status ${it.fleet}`);
   if (primary === null || primary === "pause" || primary === "skip-window") return advice(withoutControl(it, signs));
   if (primary === "retry" && it.isDecided) return advice(FIX);
   const afterAbort = (signs.isUnharmed ? todo : undefined) ?? "commit a fix";
@@ -73,7 +65,7 @@ export function actionOf(it: StoppedRollout, signs: Signs): Action {
         : "remove the cause on the hosts or in Git, then resume",
     promote: "promote the change if you trust it without the leading fleet",
   };
-  return control(`${signs.flow === "harmful" ? "unless this is intended, " : ""}${texts[primary]}`, primary, it);
+  return control(texts[primary], primary, it);
 }
 
 function withoutControl(it: StoppedRollout, signs: Signs): string {
