@@ -1,5 +1,5 @@
 /** `myrctl forecast` for one configuration and a new filter, with samples of two sizes. */
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { loadavg } from "node:os";
 import { join } from "node:path";
 import { bundleMyrctl } from "../scripts/build-myrctl.ts";
@@ -22,7 +22,8 @@ try {
     const rounds = Array.from({ length: ROUNDS }, () => {
       const start = performance.now();
       const args = [myrctl, "forecast", "--collector", collector];
-      const out = execFileSync(process.execPath, args, { cwd: repository.work, env, encoding: "utf8" });
+      // The change loses a service, so the command exits with 1.
+      const { stdout: out } = spawnSync(process.execPath, args, { cwd: repository.work, env, encoding: "utf8" });
       if (!out.includes("−40% items")) throw new Error(`wrong forecast: ${out}`);
       return (performance.now() - start) / 1000;
     });
