@@ -1,8 +1,9 @@
 /**
  * Fleets that have only their required keys, so the built-in policy and the default counting protect them.
- * With MYRIARCH_REAL_TIME=1, the tests wait for a scheduled revert instead of moving its time, and print their figures.
+ * With MYRIARCH_REAL_TIME=1, the tests wait for a scheduled revert instead of moving its time.
  */
 import { describe, it, type TestContext } from "vitest";
+import { isFinalState } from "../../src/domain/rollout/phases.ts";
 import { openPool } from "../../src/store/database.ts";
 import { AUDIT_RECORD, LOGS, pipelineOf, selecting, WRONG_FILTER } from "../support/lost-service.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -29,6 +30,10 @@ async function plainFleet(
   const fleet = openFleet(names[0]);
   await fleet.commit({ version: WITH_FILES, config, fleet: selecting(names) });
   for (const host of hosts) await settled(host, WITH_FILES);
+  await until(`the first rollout of ${fleet.name} has ended`, async () => {
+    const { items } = await api<{ items: Pick<Rollout, "n" | "state">[] }>(`/rollouts?fleet=${fleet.name}`);
+    return items.every(({ n, state }) => n === 0 || isFinalState(state));
+  });
   await fleet.commit({ fleet: { ...selecting(names), version: undefined, rolloutPolicy: undefined } });
   await until(`all hosts of ${fleet.name} count by service`, async () => {
     const { services } = await api<{ services?: { hosts: number } }>(`/fleets/${fleet.name}/flow`);
@@ -77,8 +82,9 @@ async function deliversAgain(host: Host, text: string): Promise<void> {
   await until(`the backend gets ${text} from ${host.name}`, () => countAt(host, text) > before);
 }
 
+/** The runner hides the console of a passing test. */
 function report(name: string, figures: object): void {
-  if (IS_REAL_TIME) console.warn(name, JSON.stringify(figures));
+  process.stderr.write(`${name}: ${JSON.stringify(figures)}\n`);
 }
 
 /** Each request has one audit record. /root/accepted gets a line for each that the collector accepts. */
@@ -181,7 +187,6 @@ describe.skipIf(cannotBoot).concurrent("a Fleet with only its required keys", { 
     expect(returned).toMatchObject({ state: "paused", services: { lost: ["payments"] } });
     for (const host of hosts) await deliversAgain(host, "payments_level");
     const missed = hosts.map((it) => countAt(it, "node_level") - countAt(it, "payments_level"));
-    const after = await operator(`npx myrctl describe rollout ${fleet.name}/${n}`);
-    report("payments", { toHoldMs: heldMs - committedMs, toReturnMs: returnedMs - heldMs, missed, screen, after });
+    report("payments", { toHoldMs: heldMs - committedMs, toReturnMs: returnedMs - heldMs, missed });
   });
 });
