@@ -158,7 +158,9 @@ describe("myrctl", () => {
     "sends the %s control with its reason, and prints the result",
     async (control) => {
       const { code, out } = await run(`rollouts ${control} demo/1 --reason "disk alarm"`);
-      expect([code, out]).toEqual([0, mentioning("demo/1", control === "abort" ? "being aborted" : "paused")]);
+      // The updated host has no archive to return to.
+      expect(code).toBe(control === "rollback" ? 1 : 0);
+      expect(out).toEqual(mentioning("demo/1", control === "abort" ? "being aborted" : "paused"));
       expect(api.calls).toMatchObject([
         { fleet: "demo", n: 1, control, input: { reason: "disk alarm" }, principal: "admin-owner" },
       ]);

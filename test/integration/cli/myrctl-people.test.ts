@@ -130,7 +130,9 @@ describe("top-level control commands", () => {
     "%s sends the control with its reason",
     async (control) => {
       const { code, out } = await run(`${control} demo/1 --reason alarm`);
-      expect([code, out]).toEqual([0, mentioning("demo/1", control, control === "abort" ? "being aborted" : "paused")]);
+      // The updated host has no archive to return to.
+      expect(code).toBe(control === "rollback" ? 1 : 0);
+      expect(out).toEqual(mentioning("demo/1", control, control === "abort" ? "being aborted" : "paused"));
       expect(api.calls.at(-1)).toMatchObject({ control, input: { reason: "alarm" }, principal: "operator-owner" });
     },
   );
