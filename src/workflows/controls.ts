@@ -14,6 +14,7 @@ import {
 } from "@temporalio/workflow";
 import type { Loaded, RolloutRef } from "../activities/rollout/read-story.ts";
 import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
+import { shownState } from "../domain/explain/rollout-status.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
 import { readControlRequest } from "../domain/rollout/read-control-request.ts";
 import { signalKey } from "../domain/rollout/trace-signals.ts";
@@ -78,7 +79,7 @@ export function handleControls(workflow: Controlled, features?: Features): void 
     });
   }
   if (!isOrdered) setDefaultSignalHandler(onAny);
-  setHandler(progress, () => workflow.view);
+  setHandler(progress, () => workflow.view && { ...workflow.view, state: shownState(workflow.view) });
 }
 
 /** A signal has no response, so the activity audits an invalid one as refused. */
@@ -169,7 +170,7 @@ function checkRequest(workflow: Controlled, control: Control, sent: unknown): vo
   if (unreadable !== undefined) refuse("invalid_request", unreadable);
   const { view } = workflow;
   if (view === null) return;
-  if (isFinalState(view.state)) refuse("control_conflict", `the rollout has ended (${view.state})`);
+  if (isFinalState(view.state)) refuse("control_conflict", `the rollout has ended (${shownState(view)})`);
   if (control === "approve" && wave !== undefined && !view.waves.some(({ name }) => name === wave))
     refuse("control_conflict", `there is no wave ${wave}`);
 }

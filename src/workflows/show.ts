@@ -1,8 +1,9 @@
 /** What the Temporal UI shows of a rollout besides its events: the details page and the search attributes. */
 import { defineSearchAttributeKey, type SearchAttributePair } from "@temporalio/common";
-import { setCurrentDetails, workflowInfo } from "@temporalio/workflow";
+import { patched, setCurrentDetails, workflowInfo } from "@temporalio/workflow";
 import type { Loaded } from "../activities/rollout/read-story.ts";
 import { describeNext } from "../domain/explain/describe-next.ts";
+import { shownState } from "../domain/explain/rollout-status.ts";
 import { setSearchAttributes } from "./search-attributes.ts";
 
 const ATTRIBUTES = {
@@ -16,10 +17,11 @@ const ATTRIBUTES = {
 /** Sets the details page, and the search attributes that have changed. */
 export function show(view: Loaded): void {
   const shown = workflowInfo().typedSearchAttributes;
+  const state = shownState(view) !== view.state && patched("incomplete-rollback") ? shownState(view) : view.state;
   const pairs = [
     { key: ATTRIBUTES.fleet, value: view.fleet },
     { key: ATTRIBUTES.rollout, value: `${view.fleet}/${view.n}` },
-    { key: ATTRIBUTES.state, value: view.state },
+    { key: ATTRIBUTES.state, value: state },
     { key: ATTRIBUTES.version, value: view.version ?? "" },
     { key: ATTRIBUTES.commit, value: view.commit },
   ].filter(({ key, value }) => shown.get(key) !== value);

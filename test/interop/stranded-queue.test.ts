@@ -85,7 +85,11 @@ const write = (file: string, kind: string, spec: object): Promise<void> =>
 
 const useGate = (dataFlow: object | false): Promise<void> =>
   commitPolicy({ stage, api }, "Change the policy", () =>
-    write("policies/queue.yaml", "RolloutPolicy", { waves: [{ name: "all", upTo: "100%" }], healthWait: "1s", dataFlow }),
+    write("policies/queue.yaml", "RolloutPolicy", {
+      waves: [{ name: "all", upTo: "100%" }],
+      healthWait: "1s",
+      dataFlow,
+    }),
   );
 
 async function commit(config: object): Promise<string> {

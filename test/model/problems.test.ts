@@ -4,7 +4,6 @@ import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import { restartsAfter } from "../../src/domain/agents/collector-restarts.ts";
 import type { ExporterFlow, FlowSummary } from "../../src/domain/data-flow/summary.ts";
-import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { loadAgents, writeAgents, type AgentRecord } from "../../src/store/agent/agents.ts";
 import { readIncidentBrief } from "../../src/store/problems/briefs.ts";
 import { readFleetProblems } from "../../src/store/problems/fleet-problems.ts";

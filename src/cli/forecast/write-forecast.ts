@@ -30,6 +30,9 @@ type Target = {
 /** One sentence for each fleet that was declared, and for each change that was not. */
 export type Written = { declared: string[]; refused: string[] };
 
+const NO_POLICY = `nothing was declared, because the fleet has no RolloutPolicy to write to. Add one named ${BUILT_IN.policy}, with waves: [{name: canary, upTo: 1, bake: 15m}].`;
+const NO_GATE = "no canary would check the forecast. Remove dataFlow: false from the fleet's RolloutPolicy.";
+
 /** Writes nothing unless the result is valid and differs only in its forecasts. Throws CannotRun. */
 export async function writeForecasts(
   forecasts: readonly FleetForecast[],
@@ -67,11 +70,7 @@ export async function writeForecasts(
     );
     if (entries.length === 0 && hasOld !== true) continue;
     if (policy === undefined || gate === undefined) {
-      written.refused.push(
-        policy === undefined
-          ? `${name}: nothing was declared, because the fleet has no RolloutPolicy to write to. Add one named ${BUILT_IN.policy}, with waves: [{name: canary, upTo: 1, bake: 15m}].`
-          : `${name}: no canary would check the forecast. Remove dataFlow: false from the fleet's RolloutPolicy.`,
-      );
+      written.refused.push(`${name}: ${policy === undefined ? NO_POLICY : NO_GATE}`);
       continue;
     }
     const { file } = policy.source;

@@ -48,6 +48,8 @@ export function queueState(it: Queue): "idle" | "flowing" | "behind" | "stalled"
 /** A restart may lose this queue. Without a delivery, it may also be only a request in flight. */
 export const hasQueuedData = (it: Queue): boolean => isStalled(it) || exceedsInFlight(it);
 
+export const givesUpData = (it: Queue): boolean => it.failed > 0;
+
 /** It sends, and more data waits, whether or not it also gives some up. */
 export const isBehind = (it: Queue): boolean => it.sent > 0 && isLong(it);
 

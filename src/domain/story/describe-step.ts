@@ -1,6 +1,6 @@
 /** The summaries of a rollout's own steps and waits. */
 import { printableName } from "../explain/describe-headline.ts";
-import { countHosts, describeHosts, type Counted } from "../explain/rollout-status.ts";
+import { countHosts, describeHosts, shownState, type Counted } from "../explain/rollout-status.ts";
 import { formatTime } from "../format-time.ts";
 import { plural } from "../plural.ts";
 import type { Next } from "../rollout/decide.ts";
@@ -46,7 +46,7 @@ export function describeWave(view: Shown, k: number, chosen?: ChosenHosts): Step
 
 /** Any other end is followed by an event with its reason. */
 export const describeEnd = (view: Counted, outcome: FinalState): string =>
-  `end: ${outcome}${outcome === "succeeded" ? ` (${describeHosts(countHosts(view), true) || "no hosts"})` : ""}`;
+  `end: ${shownState({ ...view, state: outcome })}${outcome === "succeeded" ? ` (${describeHosts(countHosts(view), true) || "no hosts"})` : ""}`;
 
 export function describeRollback({ control, rollbackVersions = [] }: Shown): string {
   if (control.updated === 0) return "roll back: no host is left with the change";

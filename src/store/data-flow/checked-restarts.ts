@@ -4,8 +4,13 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { exemptionsOfAdoption, removedByAdoption, type Removed } from "../../domain/data-flow/gate/adoption.ts";
-import { exemptionsOf, type Exemptions } from "../../domain/data-flow/gate/await-queue.ts";
-import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/data-flow/gate/flow-change.ts";
+import { exemptionsOf } from "../../domain/data-flow/gate/await-queue.ts";
+import {
+  changeBetween,
+  UNKNOWN_CHANGE,
+  type Exemptions,
+  type FlowChange,
+} from "../../domain/data-flow/gate/flow-change.ts";
 import { abandonedByAdoption, shapeOfChange } from "../../domain/data-flow/gate/restart-effects.ts";
 import { offsetsOf, queuesOf } from "../../domain/data-flow/gate/stranded-queues.ts";
 import { streamsOf } from "../../domain/data-flow/gate/touched-streams.ts";

@@ -17,6 +17,7 @@ import {
   type Verdict,
 } from "../../domain/rollout/check-control.ts";
 import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
+import { shownState } from "../../domain/explain/rollout-status.ts";
 import { overridden } from "../../domain/promotion/promotion.ts";
 import type { ControlDecision } from "../../domain/story/decisions.ts";
 import { waiveFlowGate } from "../data-flow/wave-flow.ts";
@@ -37,7 +38,7 @@ import { readTurnover, refillWave } from "./refill-wave.ts";
 import { reopen, replanRetries, retryTargets } from "./retry.ts";
 import { answerKey, requestIdOf, type ControlCall, readNewestRequestMs } from "./rollout-requests.ts";
 import { changeRollout } from "./rollout-state.ts";
-import { lockFleet, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
+import { getRollout, lockFleet, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 import { readStopTimes, recordStopTime } from "./stop-times.ts";
 import { recordStuckHosts } from "./stuck-hosts.ts";
 import { countWave } from "./targets.ts";
@@ -95,7 +96,8 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     const after = (await readRollout(tx, fleet, n)) ?? row;
     const changed = verdict.do === "apply";
     const message = verdict.do === "nothing" ? verdict.message : describe(control, row.holds, after);
-    const applied: Applied = { outcome: "applied", changed, state: after.state, message, reopened };
+    const state = shownState((after.state === "rolled_back" ? await getRollout(tx, fleet, n) : undefined) ?? after);
+    const applied: Applied = { outcome: "applied", changed, state, message, reopened };
     await appendAudit(tx, { ...auditOf(call), outcome: "accepted", detail: { ...detailOf(call), changed } }, now);
     await tx.query("insert into idempotency (key, principal, action, answer, at) values ($1, $2, $3, $4, $5)", [
       keyOf(call),

@@ -9,6 +9,7 @@ import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { FLOW_METRIC_ROWS } from "../data-flow/flow-views.ts";
 import { isListening } from "../listen.ts";
+import { SHOWN_STATE } from "../rollout/rollouts.ts";
 import { RESPONDS } from "../agent/is-healthy.ts";
 
 export type DatabaseMetric = {
@@ -98,7 +99,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
     help: "Rollouts by state, including finished ones and excluding catch-ups",
     labels: ["state"],
     always: ROLLOUT_STATES,
-    rows: "select array[state], count(*) from rollouts where kind = 'change' group by state",
+    rows: `select array[${SHOWN_STATE}], count(*) from rollouts r where kind = 'change' group by 1`,
   },
   {
     name: "myriarch_rollout_targets",

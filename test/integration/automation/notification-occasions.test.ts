@@ -76,6 +76,7 @@ describe("rollouts", () => {
       people: 2,
       until: expect.any(String) as string,
       delivery: expect.objectContaining({ verdict: "unproven" }) as object,
+      dataFlow: expect.objectContaining({ wave: "canary", counts: expect.objectContaining({ no_evidence: 1 }) }),
     });
     expect(more).toEqual([]);
     await world.control("abort", { reason: "enough" });

@@ -234,7 +234,8 @@ test("a leader's host that goes offline or stops sending after its update stops 
   await world.pool.query(
     `with quiet as (insert into flow_hosts (host, at, report, delivery, samples, sent_at) values ($2, now(), '{}', 'idle', 1, now() - interval '11 minutes'))
      insert into flow_checks (fleet, n, host, wave, offered_at, baseline, state, status)
-     values ($1, 1, $2, 0, now() - interval '1 hour', '{"signals": [{"minRate": 5}]}', 'passed', '{}')`,
+     values ($1, 1, $2, 0, now() - interval '1 hour', '{"signals": [{"minRate": 5}]}', 'passed', '{}')
+     on conflict (fleet, n, host) do update set (offered_at, baseline, state, status) = (excluded.offered_at, excluded.baseline, 'passed', '{}')`,
     [staging, uid],
   );
   await world.hosts.set("s0", { connected: false });

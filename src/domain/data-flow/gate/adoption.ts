@@ -9,9 +9,8 @@ import { connectionOf, isLocalExporter } from "../components.ts";
 import { streamKey } from "../streams.ts";
 import type { Signal } from "../summary.ts";
 import { topologyOf } from "../topology.ts";
-import type { Exemptions } from "./await-queue.ts";
 import { REMOVAL_MS } from "./carriers.ts";
-import { drainingIn, pairOf, type FlowChange } from "./flow-change.ts";
+import { drainingIn, pairOf, type Exemptions, type FlowChange } from "./flow-change.ts";
 import { allowanceFor, type Allowance } from "./flow-policy.ts";
 import { CONNECTOR_ONLY } from "./touched-streams.ts";
 

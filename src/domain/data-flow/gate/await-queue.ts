@@ -2,7 +2,7 @@
 import { FLOW_TIMING, type LatestFlow, type Signal } from "../summary.ts";
 import { streamKey } from "../streams.ts";
 import { decodeReport } from "../wire.ts";
-import type { FlowChange } from "./flow-change.ts";
+import type { Exemptions, FlowChange } from "./flow-change.ts";
 import { allowanceFor, type Allowance, type FlowPolicy } from "./flow-policy.ts";
 import { hasBacklog } from "../queue.ts";
 import type { Undrained } from "./stranded-queues.ts";
@@ -18,12 +18,6 @@ export function backlogOf(latest: LatestFlow, sinceMs: number): Backlog | null {
   const queues = latest.exporters.filter(hasBacklog).map(({ signal, id }) => ({ signal, id }));
   return queues.length === 0 ? null : { queues, ageMs, untilMs: latest.atMs + FLOW_TIMING.staleAfterMs };
 }
-
-/**
- * The keys of the streams whose queue is no reason to wait. `redirected`: the change edits their destination or
- * credentials, which may be their repair. `persistent`: a restart loses nothing.
- */
-export type Exemptions = Record<"redirected" | "persistent", string[]>;
 
 export function exemptionsOf(changes: readonly FlowChange[]): Exemptions {
   const outputs = changes.flatMap((it) => it.outputs).filter(({ before }) => before !== null);

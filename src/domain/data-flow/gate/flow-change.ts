@@ -200,3 +200,9 @@ export function withoutChange({ inputs, outputs, draining = [] }: FlowChange, si
     pairs.flatMap(({ signal, [side]: it }) => (it === null ? [] : { signal, before: it, after: it, isChanged: false }));
   return { inputs: same(inputs), outputs: same(outputs), draining, turnsMetricsOff: false };
 }
+
+/**
+ * The keys of the streams whose queue is no reason to wait. `redirected`: the change edits their destination or
+ * credentials, which may be their repair. `persistent`: a restart loses nothing.
+ */
+export type Exemptions = Record<"redirected" | "persistent", string[]>;

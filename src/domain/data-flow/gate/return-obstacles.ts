@@ -1,7 +1,7 @@
 /** What makes the return of a held host impossible, or worse than keeping the change. */
 import { isBaseConfig } from "../../agents/base-config.ts";
 import type { Ledger } from "../ledger.ts";
-import { hasQueuedData } from "../queue.ts";
+import { givesUpData, hasQueuedData } from "../queue.ts";
 import type { FlowChange } from "./flow-change.ts";
 import type { GateFinding, NoReturn } from "./flow-check.ts";
 
@@ -36,6 +36,6 @@ export function wouldLoseQueue(findings: readonly GateFinding[], change: FlowCha
     if (own.some(({ action }) => action === "outage")) return true;
     // If the change has redirected the exporter, a queue in memory may never drain.
     const mayDrain = isAbandoned || pair?.isChanged !== true;
-    return mayDrain && it.failed === 0 && own.some(({ result }) => result === "delayed");
+    return mayDrain && !givesUpData(it) && own.some(({ result }) => result === "delayed");
   });
 }
