@@ -1,6 +1,7 @@
 /** Hosts that could not be rolled back wait for a user, and a rollback is not undone by accident. */
 import { describe, expect, test } from "vitest";
 import { listRollouts } from "../../src/store/rollout/rollouts.ts";
+import { readDatabaseMetrics } from "../../src/store/views/metrics.ts";
 import { useDatabase, type Database } from "./support/database.ts";
 import { APPROVED, AT_ONCE, DAY, helpersOf, must, UNGATED } from "./support/examples.ts";
 import { INSTALLED } from "./support/repository.ts";
@@ -64,6 +65,10 @@ describe("hosts run a version without an archive", () => {
     const listed = async (state: "failed" | "rolled_back") =>
       (await listRollouts(database.pool, { states: [state] })).length;
     expect([await listed("failed"), await listed("rolled_back")]).toEqual([1, 0]);
+    const metrics = await readDatabaseMetrics(database.pool);
+    expect(metrics.filter(({ name }) => name === "myriarch_rollouts").flatMap(({ labels }) => labels)).toEqual(
+      expect.not.arrayContaining(["rolled_back"]),
+    );
   });
 });
 
