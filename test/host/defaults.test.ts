@@ -82,7 +82,7 @@ async function deliversAgain(host: Host, text: string): Promise<void> {
   await until(`the backend gets ${text} from ${host.name}`, () => countAt(host, text) > before);
 }
 
-/** The runner hides the console of a passing test. */
+/** Shown with MYRIARCH_TEST_LOGS. */
 function report(name: string, figures: object): void {
   process.stderr.write(`${name}: ${JSON.stringify(figures)}\n`);
 }
