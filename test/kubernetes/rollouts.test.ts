@@ -198,7 +198,7 @@ describe.concurrent("a Deployment", () => {
 
   test("a collector that starts slowly is not reverted", async (context) => {
     const release = new Release(world, context, "slow");
-    const policy = { "RolloutPolicy.dataFlow": undefined, "RolloutPolicy.healthWait": "5s" };
+    const policy = { "RolloutPolicy.dataFlow": false, "RolloutPolicy.healthWait": "5s" };
     await release.commit(policy);
     await release.install("--set replicaCount=1");
     const [pod] = await release.ready(1);

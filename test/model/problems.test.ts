@@ -287,7 +287,7 @@ test("an outage that began before a change, and the hold for the missing evidenc
   await world.commit({ batch: 100 });
   await run(() => WELL, 6);
   await run(() => REJECTED, 6);
-  await change();
+  await world.commit({ batch: CHANGED, policy: { ...APPROVED, dataFlow: { onNoEvidence: "hold" } } });
   await run(() => REJECTED, 14);
   expect(world.newest?.holds.data_flow?.flow).toBe("no_evidence");
   expect(await problems()).toMatchObject([{ kind: "export_failing", rollout: { n: world.newest?.n } }]);

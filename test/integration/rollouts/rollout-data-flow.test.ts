@@ -272,9 +272,9 @@ test("hosts with the same exporter are preferred as comparison hosts", async () 
   await world.control("abort", { reason: "done" });
 });
 
-test("hosts without metrics hold each wave until an operator resumes with a reason", async () => {
+test("with onNoEvidence: hold, hosts without metrics hold each wave until a resume with a reason", async () => {
   await world.hosts.addMany("h", 2);
-  await world.commit(NEW, { waves: [CANARY], dataFlow });
+  await world.commit(NEW, { waves: [CANARY], dataFlow: { ...dataFlow, onNoEvidence: "hold" } });
   await held("data_flow");
   expect(await canary()).toMatchObject({ phase: "succeeded", dataFlow: { state: "no_evidence" } });
   expect((await world.rollout(1)).next?.what).toMatch(/^an operator/);
