@@ -155,6 +155,7 @@ spec:
     - {name: half, upTo: "50%"}
   maxConcurrent: ${JSON.stringify(cap)}
   healthWait: ${HEALTH_WAIT_MS / 1_000}s
+  dataFlow: false
   targetTimeout: 3m
   failureThreshold: {rollout: "20%"}
 `;

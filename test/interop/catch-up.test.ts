@@ -63,7 +63,7 @@ async function commit(fleet: string, hosts: readonly string[], route: string, po
         stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name: fleet }, spec }),
       );
     await write("blueprints", "Blueprint", { config: configOf(route) });
-    await write("policies", "RolloutPolicy", { healthWait: "2s", ...policy });
+    await write("policies", "RolloutPolicy", { healthWait: "2s", dataFlow: false, ...policy });
     const selector = { matchExpressions: [{ key: "host.name", operator: "In", values: hosts }] };
     await write("fleets", "Fleet", { selector, blueprint: fleet, rolloutPolicy: fleet });
     await rm(join(work, "fleets", "demo.yaml"), { force: true });

@@ -82,6 +82,7 @@ describe.skipIf(skipPeers() !== undefined)("a rollback with real collectors", ()
         waves: [{ name: "canary", selector: { matchLabels: { "host.name": "canary" } } }],
         maxConcurrent: 1,
         healthWait: "2s",
+        dataFlow: false,
       });
       const spec = { selector: {}, blueprint: "ports", rolloutPolicy: "ports" };
       await editYaml(join(work, "fleets", "demo.yaml"), ["spec"], spec);

@@ -7,6 +7,7 @@ metadata:
 spec:
   maxConcurrent: 5
   healthWait: 2s
+  # Opts out of the data flow gate, so nothing stops a change that loses data. Do not copy this to production.
+  dataFlow: false
   targetTimeout: 3m
   failureThreshold: {rollout: "10%"}
-  onThreshold: pause

@@ -54,10 +54,13 @@ export function collectorConfig(processors: Record<string, object> = {}, more: o
 const document = (kind: string, name: string, spec: object): string =>
   stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }, { aliasDuplicateObjects: false });
 
+/** The gate needs steady traffic and adds a minute to each change, so only its own tests turn it on. */
+const QUICK = { maxConcurrent: 5, healthWait: "1s", dataFlow: false };
+
 export function filesOf(name: string, { version, config, blueprint, policy, fleet }: Desired): Record<string, string> {
   return {
     [`blueprints/${name}.yaml`]: document("Blueprint", name, { config, ...blueprint }),
-    [`policies/${name}.yaml`]: document("RolloutPolicy", name, { maxConcurrent: 5, healthWait: "1s", ...policy }),
+    [`policies/${name}.yaml`]: document("RolloutPolicy", name, { ...QUICK, ...policy }),
     [`fleets/${name}.yaml`]: document("Fleet", name, {
       selector: { matchLabels: { "host.name": name } },
       blueprint: name,

@@ -172,7 +172,7 @@ const commitFleets = ({ repository }: SmallInstallation, target: string): Promis
   repository.commit(target, async (work) => {
     await rm(join(work, "fleets"), { recursive: true });
     await mkdir(join(work, "fleets"));
-    await editYaml(join(work, "policies/at-once.yaml"), ["spec"], { healthWait: "1s" });
+    await editYaml(join(work, "policies/at-once.yaml"), ["spec"], { healthWait: "1s", dataFlow: false });
     for (const kind of SIGNERS) {
       const version = { distribution: NAMES[kind], target };
       const spec = {

@@ -11,7 +11,7 @@ export const FLEET = `
   receivers: {otlp: {protocols: {http: {}}}}, exporters: {debug: {}},
   service: {pipelines: {logs: {receivers: [otlp], exporters: [debug]}}}}}}
 ---
-{apiVersion: myriarch.dev/v1alpha1, kind: RolloutPolicy, metadata: {name: trial}, spec: {maxConcurrent: 5, healthWait: 1s,
+{apiVersion: myriarch.dev/v1alpha1, kind: RolloutPolicy, metadata: {name: trial}, spec: {maxConcurrent: 5, healthWait: 1s, dataFlow: false,
   waves: [{name: canary, upTo: 1}, {name: others, upTo: "100%", approval: required}]}}
 ---
 {apiVersion: myriarch.dev/v1alpha1, kind: Fleet, metadata: {name: linux}, spec: {selector: {matchLabels: {os.type: linux}},
