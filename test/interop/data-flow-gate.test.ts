@@ -148,7 +148,6 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       const { rows } = await pool.query("select kind, data from notifications where data->'n' = $1 order by id", [n]);
       expect(rows).toMatchObject([
         { kind: "approval_needed", data: { delivery: { hosts: { delivering: 0 } } } },
-        { kind: "approval_needed", data: { problem: { action: { control: "rollback" } } } },
         { kind: "rollout_succeeded", data: { delivery: { verdict: "losing" } } },
         { kind: "delivery_stopped" },
       ]);

@@ -1,5 +1,5 @@
 /** Each cause is one problem, whichever hosts, holds and findings show it. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { previewPlan } from "../../src/activities/plan/plan-preview.ts";
 import { showStatus } from "../../src/api/views/show-status.ts";
 import { restartsAfter } from "../../src/domain/agents/collector-restarts.ts";
@@ -19,7 +19,7 @@ import { useDatabase, type Database } from "./support/database.ts";
 import { APPROVED, must, UNGATED } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { expectSameMessage } from "./support/messages.ts";
-import { EDGE, objectsOf, withChange } from "./support/repository.ts";
+import { EDGE, objectsOf, withChange, type Policy } from "./support/repository.ts";
 import { readViews } from "./support/views.ts";
 import { World } from "./support/world.ts";
 
@@ -65,6 +65,7 @@ async function start(): Promise<void> {
 }
 
 const change = () => world.commit({ batch: CHANGED, policy: { ...APPROVED, dataFlow: {} } });
+const KEEPS_CANARY = { ...APPROVED, dataFlow: { returnAfter: "never" } };
 const isChanged = (host: Host): boolean => host.config?.batch === CHANGED;
 const now = () => new Date(world.clock.ms());
 const status = (query = {}, visible: string[] | null = null) =>
@@ -299,44 +300,55 @@ const queueing = (id: string, sent: number): Partial<FlowSummary> => ({
   exporters: [{ id, signal, sent, failed: 0, queueSize: sent === 0 ? 500 : 0, queueCapacity: 1_000 }],
 });
 
-test.each([
-  ["otlp_http", "/var/lib/queue", false, "rollback"],
-  ["otlp_grpc", "/data/queue", true, "rollback"],
-  ["otlp_http", "/data/queue", false, null],
-  ["otlp_grpc", "/var/lib/queue", false, null],
+describe.each([
+  ["otlp_http", "/var/lib/queue", false, false],
+  ["otlp_grpc", "/data/queue", true, false],
+  ["otlp_http", "/data/queue", false, true],
+  ["otlp_grpc", "/var/lib/queue", false, true],
 ])(
-  "a rollback is advised only if the queue of %s in %s stays or is sent (%s)",
-  async (changed, folder, sends, control) => {
-    const sectionsOf = (id: string, endpoint: string, directory = "/var/lib/queue") => ({
-      ...listening(4317),
-      extensions: { file_storage: { directory } },
-      exporters: { debug: {}, [id]: { endpoint, sending_queue: { storage: "file_storage" } } },
-      service: {
-        extensions: ["file_storage"],
-        pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: [id] } },
-      },
+  "a canary fills the queue of %s in %s (its updater sends abandoned queues: %s)",
+  (changed, folder, sends, strands) => {
+    async function fill(policy: Policy): Promise<void> {
+      const sectionsOf = (id: string, endpoint: string, directory = "/var/lib/queue") => ({
+        ...listening(4317),
+        extensions: { file_storage: { directory } },
+        exporters: { debug: {}, [id]: { endpoint, sending_queue: { storage: "file_storage" } } },
+        service: {
+          extensions: ["file_storage"],
+          pipelines: { logs: { receivers: ["otlp"], processors: ["batch"], exporters: [id] } },
+        },
+      });
+      const reportOf = (host: Host) => (isChanged(host) ? queueing(changed, 0) : queueing("otlp_http", 3_000));
+      world = await World.create(database, { hosts: 3, hasFlow: true });
+      await world.commit({ sections: sectionsOf("otlp_http", "https://a.example") });
+      await run(reportOf, 6);
+      if (sends) for (const host of world.hosts) await addFeature(database, host, BRAND.features.abandonedQueues);
+      await world.commit({
+        batch: CHANGED,
+        sections: sectionsOf(changed, "https://b.example", folder),
+        policy,
+      });
+      if (world.newest?.state === "paused") await world.control("resume");
+      await run(reportOf, 6);
+    }
+
+    test("the gate's revert says whether it left data on the disk", async () => {
+      await fill(KEEPS_CANARY);
+      const all = await problems();
+      expect(all).toMatchObject([
+        { headline: mentioning(changed), action: { control: "abort" }, hosts: { length: 1 } },
+      ]);
+      expect(must(all[0]).evidence.some((it) => it.includes("unsent"))).toBe(strands);
     });
-    const reportOf = (host: Host) => (isChanged(host) ? queueing(changed, 0) : queueing("otlp_http", 3_000));
-    world = await World.create(database, { hosts: 3, hasFlow: true });
-    await world.commit({ sections: sectionsOf("otlp_http", "https://a.example") });
-    await run(reportOf, 6);
-    if (sends) for (const host of world.hosts) await addFeature(database, host, BRAND.features.abandonedQueues);
-    await world.commit({
-      batch: CHANGED,
-      sections: sectionsOf(changed, "https://b.example", folder),
-      policy: APPROVED,
+
+    test("without a gate, the preview of a rollback says whether it would", async () => {
+      await fill(APPROVED);
+      const row = must(await readRollout(database.pool, must(world.newest).fleet, must(world.newest).n));
+      const returns = await readReturns(database.pool, row, (await readRollback(database.pool, row)).scope);
+      expect([...(await strandingReturns(database.pool, returns)).values()]).toEqual(
+        strands ? [mentioning(changed)] : [],
+      );
     });
-    if (world.newest?.state === "paused") await world.control("resume");
-    await run(reportOf, 6);
-    expect(await problems()).toMatchObject([
-      { headline: mentioning(changed), action: { control }, hosts: { length: 1 } },
-    ]);
-    expect((await shown()).advice.primary).toBe(control);
-    const row = must(await readRollout(database.pool, must(world.newest).fleet, must(world.newest).n));
-    const returns = await readReturns(database.pool, row, (await readRollback(database.pool, row)).scope);
-    expect([...(await strandingReturns(database.pool, returns)).values()]).toEqual(
-      control ? [] : [mentioning(changed)],
-    );
   },
 );
 
@@ -498,7 +510,7 @@ test("an approval is not advised while every updated host is offline", async () 
 test("an outage during a lossy rollout keeps all its hosts, and comes before a rollback that would lose a queue", async () => {
   await start();
   const reportOf = (host: Host, isDown: boolean): Partial<FlowSummary> => {
-    const outgoing = isChanged(host) ? 1_500 : 3_000;
+    const outgoing = isChanged(host) ? 2_850 : 3_000;
     const queue = isDown ? { sent: 0, queueSize: 300, error: "connection refused" } : { sent: outgoing, queueSize: 0 };
     return {
       ...WELL,
@@ -506,7 +518,7 @@ test("an outage during a lossy rollout keeps all its hosts, and comes before a r
       exporters: [{ id: "debug", signal, failed: 0, queueCapacity: 1_000, ...queue }],
     };
   };
-  await world.commit({ batch: CHANGED, policy: APPROVED });
+  await world.commit({ batch: CHANGED, policy: KEEPS_CANARY });
   await run((host) => reportOf(host, false), 6);
   expect(await problems()).toMatchObject([{ action: { control: "rollback" } }]);
   await run((host) => reportOf(host, true), 4);

@@ -30,7 +30,7 @@ type Target = {
 /** One sentence for each fleet that was declared, and for each change that was not. */
 export type Written = { declared: string[]; refused: string[] };
 
-const NO_POLICY = `nothing was declared, because the fleet has no RolloutPolicy to write to. Add one named ${BUILT_IN.policy}, with waves: [{name: canary, upTo: 1, bake: 15m}].`;
+const NO_POLICY = `nothing was declared, because the fleet has no RolloutPolicy to write to. Add one named ${BUILT_IN.policy}, with spec: {}.`;
 const NO_GATE = "no canary would check the forecast. Remove dataFlow: false from the fleet's RolloutPolicy.";
 
 /** Writes nothing unless the result is valid and differs only in its forecasts. Throws CannotRun. */

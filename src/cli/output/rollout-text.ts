@@ -90,7 +90,8 @@ const stateFields = (it: Detail, isFull: boolean): Field[] => [
   ["Analysis", analysisLines(it.waves, Date.now())],
   [
     "No rollback",
-    it.noWayBack.map(
+    // After a rollback, the problem counts the hosts that have the change. These also include hosts that never got it.
+    (it.notRolledBack > 0 ? [] : it.noWayBack).map(
       ({ code, count, hosts }) =>
         `The server cannot roll back ${plural(count, "host")} (${code}): ${named(hosts, count)}`,
     ),

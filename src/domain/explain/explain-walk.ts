@@ -95,9 +95,14 @@ function mostTelling(recent: readonly HostAttempt[]): HostAttempt | undefined {
 
 /** The latest forward attempt that updated the host to this version. Undefined if none is on record. */
 export const whatBroughtVersion = (attempts: readonly HostAttempt[], version: string): HostAttempt | undefined =>
-  attempts.find((it) => hasReached(it) && it.toVersion === version);
+  origin(attempts.filter((it) => it.toVersion === version));
 export const whatBroughtConfig = (attempts: readonly HostAttempt[], config: string | null): HostAttempt | undefined =>
-  config === null ? undefined : attempts.find((it) => hasReached(it) && it.toConfig === config);
+  config === null ? undefined : origin(attempts.filter((it) => it.toConfig === config));
+
+/** A rollback cancels an attempt in its health wait, and a host that cannot return keeps what that attempt brought. */
+const origin = (attempts: readonly HostAttempt[]): HostAttempt | undefined =>
+  attempts.find(hasReached) ??
+  attempts.find((it) => it.direction === "forward" && it.phase === "cancelled" && it.offeredMs !== null);
 
 /** Includes attempts that failed in the health wait, because the host keeps their change. */
 const REACHED: readonly Phase[] = ["health_wait", "succeeded", "failed"];

@@ -38,10 +38,10 @@ export function objectsToReapply(stored: GitObject[], validated: GitObject[]): G
   return isOld && namesOf(stored) === namesOf(validated) ? stored : validated;
 }
 
-/** The policy for a fleet that names none. The gate needs 15 minutes to compare the canary's rates with its past. */
-export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({
-  waves: [{ name: "canary", upTo: 1, bake: "15m" }],
-});
+/** The gate needs 15 minutes to compare the canary's rates with its past. */
+export const BUILT_IN_SPEC = { waves: [{ name: "canary", upTo: 1, bake: "15m" }] };
+/** The policy for a fleet that names none. */
+export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse(BUILT_IN_SPEC);
 /** Names that need no object in the repository. */
 export const BUILT_IN = { policy: "default", executor: "updater" } as const;
 

@@ -195,7 +195,9 @@ const CHECKS: Record<ControlName, Check> = {
       ? APPLY
       : nothing(
           holds.threshold === undefined
-            ? "no host has failed"
+            ? holds.data_flow === undefined
+              ? "no host has failed"
+              : "no host has failed, so declarations committed since do not apply yet; if the effect is intended, resume with a reason"
             : view.kind === "catch_up"
               ? "the failed hosts have another desired state now, so resume instead"
               : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back",

@@ -46,9 +46,7 @@ const GATED = "{waves: [{name: all, upTo: 100%, approval: required}]}";
 async function rollOut(): Promise<void> {
   await expect.poll(() => get("/agents?kind=collector"), PATIENCE).toMatchObject({ items: [{ connected: true }] });
   uid = (await get<{ items: [{ uid: string }] }>("/agents?kind=collector")).items[0].uid;
-  await push(
-    withPolicy(plantedFiles("old"), "{healthWait: 1s, dataFlow: {window: 3s, maxWait: 1m, onNoEvidence: continue}}"),
-  );
+  await push(withPolicy(plantedFiles("old"), "{waves: [], healthWait: 1s, dataFlow: {window: 3s, maxWait: 1m}}"));
   await expect.poll(() => get("/rollouts/web/0"), PATIENCE).toMatchObject({ counts: { succeeded: 1 } });
   await push(withPolicy(plantedFiles("new"), GATED));
   await expect.poll(() => get("/rollouts/web/1"), PATIENCE).toMatchObject({ state: "waiting_approval" });

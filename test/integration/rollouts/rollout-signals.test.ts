@@ -391,7 +391,7 @@ test("the API and a signal accept a lost service only by its name", async () => 
     await world.pool.query(
       `with checked as (insert into flow_checks (fleet, n, host, wave, offered_at, state, status)
            select fleet, n, host, 0, now(), 'regressed', $2 from attempts where fleet = $1 and n = 1 and phase = 'succeeded'
-           on conflict (fleet, n, host) do update set status = excluded.status)
+           on conflict (fleet, n, host) do update set state = excluded.state, status = excluded.status)
        update rollouts set holds = $3, policy = policy || $4 where fleet = $1 and n = 1`,
       [world.fleet, { says: "", allowances: [], services }, hold, { dataFlow: freezeFlowPolicy(dataFlow.parse({})) }],
     );

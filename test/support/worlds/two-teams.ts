@@ -95,7 +95,7 @@ async function setUp(): Promise<void> {
     if (name !== ".git") await rm(join(site.repository.work, name), { recursive: true });
   const shared = [
     object("Blueprint", "base", JSON.stringify(BASE)),
-    object("RolloutPolicy", "default", JSON.stringify(QUICK_POLICY)),
+    object("RolloutPolicy", "default", JSON.stringify({ ...QUICK_POLICY, waves: [] })),
   ];
   await push({
     "shared/base.yaml": shared.join("---\n"),

@@ -233,6 +233,7 @@ test("a state is attributed to the newest attempt that reached it, never a rever
   const back: HostAttempt = { ...ATTEMPT, n: 10, direction: "back" };
   expect(whatBroughtVersion([back, taken, never, ATTEMPT, { ...ATTEMPT, n: 5 }], "0.162.0")?.n).toBe(7);
   expect(whatBroughtConfig([back, taken, never, ATTEMPT], ATTEMPT.toConfig)?.n).toBe(7);
+  expect(whatBroughtVersion([back, { ...ATTEMPT, phase: "cancelled" }], "0.162.0")?.n).toBe(7);
   expect(whatBroughtConfig([ATTEMPT], null)).toBeUndefined();
   expect(whatBroughtVersion([ATTEMPT], "0.161.0")).toBeUndefined();
 });

@@ -160,11 +160,10 @@ const offline = z
 
 export const rolloutPolicySpec = z
   .strictObject({
-    waves: z
-      .array(wave)
-      .max(50)
-      .default([])
-      .meta({ description: "Waves in order, at most 50. If empty, all targets form one wave." }),
+    waves: z.array(wave).max(50).default([]).meta({
+      description:
+        "Waves in order, at most 50. If empty, all targets form one wave. If unset, only the policy `default` has a canary.",
+    }),
     maxConcurrent: share.default("10%").meta({
       description:
         "Maximum number of targets that update at the same time, at least 1. A percentage refers to the fleet's connected hosts.",

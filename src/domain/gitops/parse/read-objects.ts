@@ -1,5 +1,7 @@
 /** Turns a file's documents into objects, checking envelope, kind and spec. Every issue has a position. */
 import { BRAND } from "../../brand.ts";
+import { BUILT_IN, BUILT_IN_SPEC } from "../snapshot.ts";
+import { valueAt } from "../../value-at.ts";
 import { closest } from "../../config/closest.ts";
 import { ISSUE_CODES, type Issue } from "../issue-codes.ts";
 import { KINDS, metadata, SPECS, type GitObject, type Kind } from "../kinds.ts";
@@ -102,7 +104,9 @@ function checkKind(data: PlainMap): Finding[] {
 function checkSpec(kind: Kind, data: PlainMap, findings: Finding[]): unknown {
   const spec = data["spec"] ?? null;
   if (!isPlainMap(spec)) return undefined;
-  const checked = checkSchema(SPECS[kind], spec, ["spec"]);
+  // Declaring a drop under the built-in policy must not remove its canary.
+  const isBuiltIn = kind === "RolloutPolicy" && valueAt(data, ["metadata", "name"]) === BUILT_IN.policy;
+  const checked = checkSchema(SPECS[kind], isBuiltIn ? { ...BUILT_IN_SPEC, ...spec } : spec, ["spec"]);
   findings.push(...checked.findings);
   return checked.value;
 }

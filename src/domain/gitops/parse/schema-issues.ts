@@ -87,6 +87,7 @@ function nameHint(name: string): { hint?: string } {
 /** A hint for common mistakes. */
 function hintOf(path: Path, value: unknown): { hint?: string } {
   if (typeof value === "string" && NO_BREAK_SPACE.test(value)) return { hint: NO_BREAK_HINT };
+  if (SWITCHES.has(path.join("."))) return { hint: SWITCH_HINT };
   if (path.join(".") === "spec.version") return { hint: 'use version: {target: "0.162.0"}' };
   if (last(path) === "timezone" && typeof value === "string") {
     const near = closest(value, Intl.supportedValuesOf("timeZone"));
@@ -99,13 +100,24 @@ const isVersion = (path: Path): boolean => path[0] === "spec" && path[1] === "ve
 const isRefusal = (params: unknown): params is { issueCode: IssueCode; hint?: string } =>
   typeof params === "object" && params !== null && "issueCode" in params;
 
-const hintFor = (path: Path): { hint?: string } =>
-  path.join(".") === "spec.selector" ? { hint: "use {} to match every collector" } : {};
+/** The protections that are on by default, with the kind of object that has each. */
+const SWITCHES = new Map([
+  ["spec.dataFlow", "RolloutPolicy"],
+  ["spec.countServices", "Fleet"],
+]);
+const SWITCH_HINT = "write false, without quotes, to turn it off; remove the field to keep it on";
+
+function hintFor(path: Path): { hint?: string } {
+  if (SWITCHES.has(path.join("."))) return { hint: SWITCH_HINT };
+  return path.join(".") === "spec.selector" ? { hint: "use {} to match every collector" } : {};
+}
 
 function unknownField(schema: z.ZodType, path: Path, key: string, above: Path): Finding {
   const near = nearest(key, knownKeys(schema, path));
   const full = [...above, ...path, key];
-  const hint = near === undefined ? {} : { hint: `did you mean ${near}?` };
+  const owner = SWITCHES.get(full.join("."));
+  const advice = owner === undefined ? near && `did you mean ${near}?` : `it belongs in a ${owner}`;
+  const hint = advice === undefined ? {} : { hint: advice };
   return {
     code: "unknown_field",
     path: full,
