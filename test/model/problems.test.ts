@@ -338,7 +338,9 @@ describe.each([
       expect(all).toMatchObject([
         { headline: mentioning(changed), action: { control: "abort" }, hosts: { length: 1 } },
       ]);
-      expect(must(all[0]).evidence.some((it) => it.includes("unsent"))).toBe(strands);
+      expect(must(all[0]).evidence.filter((it) => it.startsWith("the revert left"))).toEqual(
+        strands ? [mentioning(changed)] : [],
+      );
     });
 
     test("without a gate, the preview of a rollback says whether it would", async () => {

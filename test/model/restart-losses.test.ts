@@ -44,7 +44,10 @@ test.each([
   ["an upgrade", upgrade],
 ])("late reports show the queue that %s has lost", async (_, send) => {
   await outage();
-  await takeWithLateReports(send, KILL_S);
+  await send();
+  // The host waits for its queue until the rollout is held, and a user gives the data up.
+  await it.run(1_920);
+  await takeWithLateReports(() => accept("resume"), KILL_S);
   expect(await losses()).toMatchObject(ofNewest("change"));
 });
 

@@ -19,7 +19,7 @@ test.each([
   await world.wait(11);
   const policy = {
     waves: [{ ...CANARY, bake: "60m" as const }, REST],
-    dataFlow: { onNoEvidence: "continue" as const },
+    dataFlow: { returnAfter: "never" },
   };
   await world.commit({ batch: 102, policy });
   const canary = Object.assign(must(world.hosts.find(({ config }) => config?.batch === 102)), behavior);
