@@ -169,7 +169,7 @@ test("the history's summaries describe a failed canary, a retry, an approval and
 
 test("a rollout without news has no event but its plan and its steps, and its waves send no signal", async () => {
   await addHosts(2);
-  await world.commit(NEW, { waves: [{ name: "canary", upTo: 1 }] });
+  await world.commit(NEW, { waves: [{ name: "canary", upTo: 1 }], dataFlow: false });
   await untilTold("^plan");
   const rows = await finished();
   const waves = ["openWave", "child", "openWave", "child"];
