@@ -433,9 +433,13 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
   });
 
   describe("9: what the product advises works", () => {
-    const refusedAdvice = async () => {
+    const allAdvice = async () => {
       const advice = [];
       for (const host of world.hosts) advice.push(...(await world.tryAdvice(host)));
+      return advice;
+    };
+    const refusedAdvice = async () => {
+      const advice = await allAdvice();
       expect(advice).not.toEqual([]);
       return advice.filter(({ outcome }) => outcome === "refused");
     };
@@ -450,7 +454,8 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
 
     test.each(EACH_STOP)("after a stop by %s", async (stop) => {
       await stopAfterCanary(stop);
-      expect(await refusedAdvice()).toEqual([]);
+      // After a rollback, the only control left would spread the change again, so none is advised.
+      expect(await (stop === "rollback" ? allAdvice() : refusedAdvice())).toEqual([]);
     });
 
     test.each(["runs", "was aborted"])("when a host is still rolling back, and the rollback %s", async (rollback) => {
@@ -462,7 +467,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       await world.join();
       for (const one of world.hosts) expect(await world.tryAdvice(one)).toEqual([]);
       await world.setBehavior(host, "ok");
-      expect(await refusedAdvice()).toEqual([]);
+      expect(await allAdvice()).toEqual([]);
     });
 
     test("when the rollout was paused before any host was updated", async () => {
