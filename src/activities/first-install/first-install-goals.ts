@@ -12,7 +12,7 @@ import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import { fleets, type Snapshot } from "../../domain/gitops/snapshot.ts";
 import { NOTHING_MEASURED } from "../../domain/rollout/plan/estimate-host.ts";
 import { frozenAt } from "../../domain/rollout/freeze.ts";
-import { policyInForce } from "../../domain/risks/kept-policies.ts";
+import { appliedPolicy } from "../../domain/risks/kept-policies.ts";
 import { frozenGate, evaluateWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { artifactById, artifactReadiness } from "../../store/artifact/artifacts.ts";
 import { readChoices } from "../../store/fleet/choices.ts";
@@ -94,7 +94,7 @@ async function readFleetGoals(
     const frozen = frozenAt(freezes, fleet.name, now.getTime());
     const window = frozen
       ? frozenGate(frozen)
-      : evaluateWindow(policyInForce(snapshot, fleet, kept), NOTHING_MEASURED, now.getTime());
+      : evaluateWindow(appliedPolicy(snapshot, fleet, kept), NOTHING_MEASURED, now.getTime());
     goals.set(fleet.name, { chosen, window });
   }
   return goals;

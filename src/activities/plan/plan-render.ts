@@ -7,7 +7,7 @@ import { labelOf, matches } from "../../domain/fleet/selector.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
 import { fleets, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { WantedState } from "../../domain/rollout/plan/plan.ts";
-import { policyInForce, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
+import { appliedPolicy, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import { pairingKey, type Pairing } from "../../store/agent/agent-components.ts";
 import { withConfiguration } from "../../store/data-flow/forecasts.ts";
@@ -57,7 +57,7 @@ export async function renderAll(
       .map((fleet): [string, FleetWork] => {
         const choice = chosenIn(fleet, choices.get(fleet.name));
         const wants = desiredVersion(fleet, choice ?? undefined);
-        const policy = policyInForce(snapshot, fleet, kept);
+        const policy = appliedPolicy(snapshot, fleet, kept);
         if (policy.dataFlow) policy.dataFlow = withConfiguration(policy.dataFlow, snapshot.objects, fleet.name);
         return [fleet.name, { fleet, policy, hosts: [], wants, choice }];
       }),

@@ -51,7 +51,7 @@ export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): F
 }
 
 /**
- * The configurations that the host gets exactly as it had them. The default thus restarts no collector by itself, and
+ * The configurations that the host gets exactly as it had them. The default alone thus restarts no collector, and
  * a return to one of them is exact. A new version restarts the collector anyway.
  */
 export function keptConfigs(fleet: Fleet, { counting }: FleetAgent, version: string): readonly string[] {

@@ -3,7 +3,7 @@ import { parse } from "yaml";
 import type { FleetAgent } from "../fleet/agent.ts";
 import { SPECS, type GitObject, type Kind } from "../gitops/kinds.ts";
 import { fleets } from "../gitops/snapshot.ts";
-import { keepPolicies, specInForce, type KeptPolicies } from "./kept-policies.ts";
+import { keepPolicies, appliedSpec, type KeptPolicies } from "./kept-policies.ts";
 import { comparePolicies } from "./policy-gates.ts";
 
 const NOW_MS = Date.parse("2026-12-27T12:00Z");
@@ -36,7 +36,7 @@ function apply(...commits: GitObject[][]) {
   }
   const [first] = fleets(before);
   if (first === undefined) throw new Error("the last commit has no fleet");
-  return { spec: specInForce(before, first, kept), kept: kept.get(first.name) };
+  return { spec: appliedSpec(before, first, kept), kept: kept.get(first.name) };
 }
 const together = (was: string, is: string) => apply([fleet(161), policy(was)], [fleet(162), policy(is)]);
 

@@ -76,7 +76,7 @@ function keepFor(
     );
   const own = stricterThan(sources.map((source) => policyOf(before, source).spec));
   const earlier = sources.flatMap(({ name }) => kept.get(name) ?? []);
-  const all = earlier.length === 0 ? own : stricterThan(sources.map((source) => specInForce(before, source, kept)));
+  const all = earlier.length === 0 ? own : stricterThan(sources.map((source) => appliedSpec(before, source, kept)));
   if (all.gates.length === 0) return undefined;
   return { ...all, commit: own.gates.length > 0 ? commit : (earlier[0]?.commit ?? commit) };
 }
@@ -91,7 +91,7 @@ function policyTextOf(snapshot: Objects, fleet: Fleet): string {
 const fleetTextOf = ({ metadata, spec: { rolloutPolicy: _policy, ...spec } }: Fleet): string =>
   canonicalJson([metadata.labels ?? null, spec]);
 
-export function specInForce(snapshot: Objects, fleet: Fleet, kept: KeptPolicies): Spec {
+export function appliedSpec(snapshot: Objects, fleet: Fleet, kept: KeptPolicies): Spec {
   const { spec } = policyOf(snapshot, fleet);
   const own = kept.get(fleet.name)?.spec;
   if (own === undefined) return spec;
@@ -100,8 +100,8 @@ export function specInForce(snapshot: Objects, fleet: Fleet, kept: KeptPolicies)
 }
 
 /** The policy that the fleet's hosts are changed under. */
-export function policyInForce(snapshot: Objects, fleet: Fleet, kept: KeptPolicies): FrozenPolicy {
-  const policy = freezePolicy(policyOf(snapshot, fleet).name, specInForce(snapshot, fleet, kept));
+export function appliedPolicy(snapshot: Objects, fleet: Fleet, kept: KeptPolicies): FrozenPolicy {
+  const policy = freezePolicy(policyOf(snapshot, fleet).name, appliedSpec(snapshot, fleet, kept));
   const own = kept.get(fleet.name);
   return own === undefined ? policy : { ...policy, kept: { commit: own.commit, gates: own.gates } };
 }

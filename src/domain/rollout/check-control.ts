@@ -124,6 +124,16 @@ function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   return verdict.do === "apply" && isUndone(view) ? checkReapply(ask) : verdict;
 }
 
+function whyNothingToRetry({ kind, holds }: ControlView): string {
+  if (holds.threshold !== undefined)
+    return kind === "catch_up"
+      ? "the failed hosts have another desired state now, so resume instead"
+      : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back";
+  return holds.data_flow === undefined
+    ? "no host has failed"
+    : "no host has failed, so this rollout does not read new entries in dataFlow.expected; if the held change is intended, resume with a reason";
+}
+
 function checkReapply({ reapply = false, reason = "" }: RequestedControl): Verdict {
   if (!reapply)
     return conflict("this change was rolled back; to give it to hosts again, use retry with --reapply and a reason");
@@ -191,17 +201,7 @@ const CHECKS: Record<ControlName, Check> = {
     const { ending, unsuccessful, holds } = view;
     if (ending === "rollback" && retriesRollback(view, ask)) return APPLY;
     if (ending !== null) return conflict(ENDING[ending]);
-    return unsuccessful > 0 || holds.analysis !== undefined
-      ? APPLY
-      : nothing(
-          holds.threshold === undefined
-            ? holds.data_flow === undefined
-              ? "no host has failed"
-              : "no host has failed, so declarations committed since do not apply yet; if the effect is intended, resume with a reason"
-            : view.kind === "catch_up"
-              ? "the failed hosts have another desired state now, so resume instead"
-              : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back",
-        );
+    return unsuccessful > 0 || holds.analysis !== undefined ? APPLY : nothing(whyNothingToRetry(view));
   },
   rollback: (view) => {
     const { ending, kind } = view;

@@ -72,9 +72,7 @@ export async function prepareChecks(
     sharers: [],
   }));
   const fresh = all.filter(({ from }) => from.change === null);
-  for (const it of fresh)
-    if (configBefore(it.from) === null && it.from.config !== null)
-      it.change = withRemoved(it.change, await readRemoved(pool, row, it.from.config));
+  await addRemoved(pool, row, fresh);
   await omitSentQueues(pool, fresh);
   await addSharers(
     pool,
@@ -98,6 +96,16 @@ export async function prepareChecks(
     it.baseline = withNextBaselines(summed, it.change, reports, it.from.offeredAt.getTime());
   }
   return all;
+}
+
+/** Adopted hosts mostly get the same configuration, so this reads once for each. */
+async function addRemoved(pool: Pool, row: RolloutRow, checks: readonly Prepared[]): Promise<void> {
+  const adopted = checks.filter(({ from }) => configBefore(from) === null);
+  for (const [config, same] of Map.groupBy(adopted, ({ from }) => from.config)) {
+    if (config === null) continue;
+    const removed = await readRemoved(pool, row, config);
+    for (const it of same) it.change = withRemoved(it.change, removed);
+  }
 }
 
 /** A queue that the host's updater would send is no reason against a rollback. */

@@ -2,7 +2,7 @@
 import { periodInstants } from "../../domain/gitops/freeze-period.ts";
 import { canonicalJson } from "../../domain/gitops/parse/plain-json.ts";
 import { fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts";
-import { commitText, specInForce, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
+import { commitText, appliedSpec, type KeptPolicies } from "../../domain/risks/kept-policies.ts";
 import type { Db } from "../database.ts";
 import { announceFreezes } from "./freeze-changes.ts";
 import { jsonb } from "../jsonb.ts";
@@ -13,7 +13,7 @@ export async function savePolicyFreezes(tx: Db, snapshot: Objects, kept: KeptPol
     const { name, spec } = policyOf(snapshot, fleet);
     const inGit = new Set(spec.freezes?.map(canonicalJson));
     const why = `${commitText(kept.get(fleet.name)?.commit ?? null)} removes this freeze together with other changes, which must still wait`;
-    return (specInForce(snapshot, fleet, kept).freezes ?? []).map((period) => {
+    return (appliedSpec(snapshot, fleet, kept).freezes ?? []).map((period) => {
       const { startsMs, endsMs } = periodInstants(period);
       const times = { starts_at: new Date(startsMs), ends_at: new Date(endsMs) };
       const isKept = !inGit.has(canonicalJson(period));

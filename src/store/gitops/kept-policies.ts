@@ -1,7 +1,7 @@
 /** The stricter policies that fleets keep under a snapshot. */
 import type { RolloutPolicy } from "../../domain/gitops/kinds.ts";
 import { findObject, type Snapshot } from "../../domain/gitops/snapshot.ts";
-import { specInForce, type KeptPolicies, type KeptPolicy } from "../../domain/risks/kept-policies.ts";
+import { appliedSpec, type KeptPolicies, type KeptPolicy } from "../../domain/risks/kept-policies.ts";
 import type { Db } from "../database.ts";
 import { savePolicyFreezes } from "../freeze/policy-freezes.ts";
 import { jsonb } from "../jsonb.ts";
@@ -25,7 +25,7 @@ export async function readCurrentSpec(
   if (snapshot === undefined) return undefined;
   const [object, kept] = [findObject(snapshot, "Fleet", fleet), await readKeptPolicies(db, snapshot.commit)];
   return object !== undefined && kept.has(fleet)
-    ? specInForce(snapshot, object, kept)
+    ? appliedSpec(snapshot, object, kept)
     : findObject(snapshot, "RolloutPolicy", policy)?.spec;
 }
 

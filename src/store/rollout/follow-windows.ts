@@ -1,9 +1,9 @@
 /**
  * A rollout keeps the policy that it was planned with, except for its maintenance windows. Windows define when hosts
- * may be disturbed, not what a change must prove. So, like freezes, they follow the policy in force, wider or narrower.
+ * may be disturbed, not what a change must prove. So, like freezes, they follow the applied policy, wider or narrower.
  */
 import { findObject } from "../../domain/gitops/snapshot.ts";
-import { policyInForce } from "../../domain/risks/kept-policies.ts";
+import { appliedPolicy } from "../../domain/risks/kept-policies.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
@@ -52,6 +52,6 @@ export async function resetWindows(tx: Db, { fleet, n }: RolloutName, now: Date)
   const snapshot = await readSnapshot(tx);
   const object = snapshot && findObject(snapshot, "Fleet", fleet);
   if (n === 0 || snapshot === undefined || object === undefined) return;
-  const policy = policyInForce(snapshot, object, await readKeptPolicies(tx, snapshot.commit));
+  const policy = appliedPolicy(snapshot, object, await readKeptPolicies(tx, snapshot.commit));
   await followWindows(tx, [{ fleet, policy }], now);
 }
