@@ -80,7 +80,7 @@ myriarchd:
   auth.oidc.scopes: "Scopes to request. Okta needs `groups`; Keycloak, Entra ID and Google refuse it ([examples](../operate/authentication.md#sign-in-with-oidc))"
   auth.oidc.nameClaim: "Claim that names the user in approvals and the audit log. It must be unique, and users must not be able to change it. An address that the provider marks as unverified is rejected"
   auth.oidc.roleClaim: "Claim that `roles` is matched against: a string or a list. Dots select nested fields (`realm_access.roles`)"
-  auth.oidc.requiredForTwoPerson: "Whether only users who signed in through the identity provider count for `two_person` approvals ([details](../operate/authentication.md#two-person-approvals))"
+  auth.oidc.requiredForTwoPerson: "Whether only users who signed in through the identity provider count for `two_person` approvals; by default `true` with `issuer` ([details](../operate/authentication.md#two-person-approvals))"
   auth.oidc.fleetRoles: "Claim values that grant a role for some fleets: `{groups, role, fleets}`; see [roles by fleet](../operate/authentication.md#fleet-roles)"
   auth.oidc.roles.viewer: "Claim values that grant the viewer role; `*` matches every user who can sign in"
   auth.oidc.roles.operator: "Claim values that grant the operator role"

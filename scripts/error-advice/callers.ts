@@ -30,6 +30,10 @@ export const REQUESTS = {
     advice: "Use a token from `myrctl tokens create enrollment NAME`.",
   },
   already_exists: { cause: "The name is taken.", advice: "Choose another name." },
+  token_has_created: {
+    cause: "The API token created other tokens, and revoking it looks like a rotation or would lock out all admins.",
+    advice: "Repeat the request with `created=keep` or `created=revoke`.",
+  },
   login_link_invalid: {
     cause: "A sign-in link works once, for 15 minutes.",
     advice: "Sign in with an API token, or restart the quickstart or standalone mode in a terminal.",

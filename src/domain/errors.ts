@@ -43,6 +43,13 @@ export const ERRORS = {
     tell: "caller",
     says: (d: { what: string }) => `${d.what} already exists`,
   },
+  token_has_created: {
+    status: 409,
+    handling: "halt",
+    tell: "caller",
+    says: (d: { token: string; because: string; created: string }) =>
+      `${d.token} is not revoked yet, because that would also revoke ${d.created}, and ${d.because}; add --created keep, or --created revoke if it has leaked`,
+  },
   token_closed: {
     status: 403,
     handling: "halt",

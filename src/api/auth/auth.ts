@@ -24,7 +24,7 @@ export type Principal = Rights & {
   /** The API token of the request, or the one that opened its session. */
   token?: ActingToken;
   /** The session, when one was used. */
-  session?: { id: string; via: SessionWay | null };
+  session?: { id: string; via: SessionWay | null; account: string | null };
 };
 
 declare module "fastify" {
@@ -144,8 +144,8 @@ export async function authenticate(request: FastifyRequest, deps: AuthDeps): Pro
   if (secret === undefined) return undefined;
   const session = await findSession(deps.pool, secret, at);
   if (session === undefined) return undefined;
-  const { id, principal: name, via, openedWith: token } = session;
-  return { name, ...rightsOf(session), via: "session", session: { id, via }, ...(token && { token }) };
+  const { id, principal: name, via, account, openedWith: token } = session;
+  return { name, ...rightsOf(session), via: "session", session: { id, via, account }, ...(token && { token }) };
 }
 
 /** An unknown path below the API requires a credential too. */

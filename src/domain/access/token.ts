@@ -43,6 +43,7 @@ const common = {
   name: z.string(),
   createdAt: time,
   createdBy: z.string(),
+  ancestors: z.array(uid).describe("IDs of the API token that created this one, of that token's creator, and so on."),
   expiresAt: timeOrNull,
   revokedAt: timeOrNull,
 };
@@ -71,7 +72,19 @@ export const enrollmentTokens = z.object({
   ),
 });
 export const tokenChanged = z.object({ id: uid, name: z.string(), changed: z.boolean() });
+export const revocationQuery = z.object({
+  created: z
+    .enum(["revoke", "keep"])
+    .optional()
+    .describe("For an API token, what happens to the tokens that it created. Required if the answer is 409."),
+});
+const createdToken = z.object({ kind: z.enum(["api", "enrollment"]), id: uid, name: z.string() });
 export const revoked = tokenChanged.extend({
+  alsoRevoked: z.array(createdToken).exactOptional().describe("Tokens that it created, and that were revoked with it."),
+  kept: z
+    .array(createdToken.extend({ reason: z.enum(["requested", "caller", "has_hosts"]) }))
+    .exactOptional()
+    .describe("Tokens that it created, and that stay valid."),
   hosts: z.int().exactOptional().describe("For an enrollment token, the number of hosts that are cut off."),
 });
 

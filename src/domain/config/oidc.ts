@@ -29,7 +29,7 @@ export function validateOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">):
   if (issuer === undefined) {
     if (clientId !== undefined || clientSecretFile !== undefined || clientSecretEnv !== undefined)
       error([], "requires issuer: the URL of the identity provider");
-    if (it.requiredForTwoPerson)
+    if (it.requiredForTwoPerson === true)
       error(["requiredForTwoPerson"], "requires auth.oidc.issuer: without it, no user could approve a two_person wave");
     if (!apiTokens) {
       const message = "API tokens are disabled and OIDC is not configured, so no user can access the API or the web UI";
@@ -57,7 +57,7 @@ export function validateOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">):
 
 /** Returns undefined if OIDC is not configured. Users then sign in with API tokens. */
 export function oidcOf(it: Section): OidcSettings | undefined {
-  const { issuer, clientId, clientSecretFile, clientSecretEnv, ...rules } = it;
+  const { issuer, clientId, clientSecretFile, clientSecretEnv, requiredForTwoPerson = true, ...rules } = it;
   if (issuer === undefined || clientId === undefined) return undefined;
   const secret: Secret | undefined =
     clientSecretFile !== undefined
@@ -65,7 +65,7 @@ export function oidcOf(it: Section): OidcSettings | undefined {
       : clientSecretEnv !== undefined
         ? { kind: "env", name: clientSecretEnv }
         : undefined;
-  return { ...rules, issuer, clientId, ...(secret !== undefined && { clientSecret: secret }) };
+  return { ...rules, requiredForTwoPerson, issuer, clientId, ...(secret !== undefined && { clientSecret: secret }) };
 }
 
 /**

@@ -192,7 +192,7 @@ describe("the server's configuration", () => {
       scopes: ["openid", "profile", "email"],
       nameClaim: "email",
       roleClaim: "groups",
-      requiredForTwoPerson: false,
+      requiredForTwoPerson: true,
       roles: { viewer: ["staff"], operator: [], admin: [] },
     });
   });

@@ -110,7 +110,7 @@ export const serverSchema = z.strictObject({
       scopes: z.array(text).default(["openid", "profile", "email"]),
       nameClaim: text.default("email"),
       roleClaim: text.default("groups"),
-      requiredForTwoPerson: z.boolean().default(false),
+      requiredForTwoPerson: z.boolean().optional(),
       fleetRoles: z.array(fleetRole.extend({ groups: z.array(text).min(1) })).optional(),
       roles: section({
         viewer: z.array(text).default([]),

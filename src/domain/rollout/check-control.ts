@@ -12,9 +12,9 @@ import type { Approval } from "./policy.ts";
 export type ControlVia = "api" | "signal" | "update" | "cancel";
 export type ControlName = "pause" | "resume" | "abort" | "approve" | "retry" | "rollback" | "promote" | "skip-window";
 /** `isOidc`: given in a session that the identity provider opened. Release 0.1.0 did not record it. */
-export type ApprovalEntry = { principal: string; at: string; reason: string; isOidc?: true };
-/** How the caller signed in, and whether `auth.oidc.requiredForTwoPerson` is on. */
-export type SignIn = { isOidc: boolean; isOidcRequired: boolean };
+export type ApprovalEntry = { principal: string; at: string; reason: string; isOidc?: true; account?: string };
+/** How the caller signed in, and whether `auth.oidc.requiredForTwoPerson` is on. `account` outlives a change of name. */
+export type SignIn = { isOidc: boolean; isOidcRequired: boolean; account?: string | undefined };
 /** The facts about a rollout that the decision needs. */
 export type ControlView = {
   kind: "change" | "catch_up";
@@ -259,13 +259,16 @@ function checkApproval(
       "only people signed in through the identity provider count for this two_person wave, and API tokens do not; sign in to the web UI and approve there",
     );
   const hint = signIn?.isOidc === true ? "" : OWNER_HINT;
-  if (principal === chosenBy)
+  if (chosenBy !== null && isSameName(principal, chosenBy))
     return conflict(`${principal} chose this version, so two other people must approve it${hint}`);
-  const mine = countedApprovals(waiting.approval, waiting.approvals, signIn).some(
-    (entry) => entry.principal === principal,
+  const mine = countedApprovals(waiting.approval, waiting.approvals, signIn).find(
+    (entry) =>
+      isSameName(entry.principal, principal) || (entry.account !== undefined && entry.account === signIn?.account),
   );
-  return mine ? nothing(`you have already approved as ${principal}; a second person must approve${hint}`) : APPLY;
+  return mine ? nothing(`you have already approved as ${mine.principal}; a second person must approve${hint}`) : APPLY;
 }
+
+const isSameName = (a: string, b: string): boolean => a.trim().toLowerCase() === b.trim().toLowerCase();
 
 /** The approvals that count. Non-OIDC approvals from before `auth.oidc.requiredForTwoPerson` was enabled do not. */
 export const countedApprovals = (

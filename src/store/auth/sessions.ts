@@ -31,6 +31,8 @@ export type NewSession = Rights & {
   agent: string;
   /** The ID of the API token that opened the session. The session ends when that token is revoked or expires. */
   token?: string;
+  /** Identifies an OIDC user, whatever their name. */
+  account?: string;
   replaces?: string | undefined;
 };
 type Browser = Pick<NewSession, "address" | "agent" | "replaces">;
@@ -75,8 +77,8 @@ export async function insertSession(tx: Db, it: NewSession): Promise<OpenedSessi
   if (it.replaces !== undefined) await endSession(tx, it.replaces);
   await tx.query(
     `insert into sessions (hash, principal, role, created_at, last_seen_at, expires_at, token, via, address, agent,
-       fleet_roles, fleets_only)
-     values ($1, $2, $3, $4, $4, $5, $6, $7, $8, $9, $10, $11)`,
+       fleet_roles, fleets_only, account)
+     values ($1, $2, $3, $4, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
     [
       hashSecret(secret),
       it.principal,
@@ -89,6 +91,7 @@ export async function insertSession(tx: Db, it: NewSession): Promise<OpenedSessi
       it.agent.slice(0, AGENT_CHARS),
       jsonb(it.fleetRoles ?? []),
       it.fleetsOnly === true,
+      it.account ?? null,
     ],
   );
   return { principal: it.principal, ...rightsOf(it), expiresAt, secret };
@@ -103,13 +106,13 @@ const LIVE = `s.expires_at > $1 and s.last_seen_at > $2
 const liveAt = (now: Date): [Date, Date] => [now, new Date(now.getTime() - SESSION_IDLE_MS)];
 
 type LiveSession = SessionRow & { id: string; via: SessionWay | null };
-export type FoundSession = LiveSession & { openedWith: ActingToken | null };
+export type FoundSession = LiveSession & { openedWith: ActingToken | null; account: string | null };
 
 /** Finds the live session with this secret, and resets its idle timeout. */
 export async function findSession(db: Db, secret: string, now: Date): Promise<FoundSession | undefined> {
   const { rows } = await db.query<FoundSession & { lastSeenAt: Date }>(
     `select s.id, s.principal, s.role, s.fleet_roles as "fleetRoles", s.fleets_only as "fleetsOnly",
-        s.via, s.expires_at as "expiresAt", s.last_seen_at as "lastSeenAt",
+        s.via, s.account, s.expires_at as "expiresAt", s.last_seen_at as "lastSeenAt",
         case when t.id is not null then jsonb_build_object('id', t.id, 'name', t.name) end as "openedWith"
        from sessions s left join api_tokens t on t.id = s.token where ${LIVE} and s.hash in ($3, limited_hash($3))`,
     [...liveAt(now), hashSecret(secret)],

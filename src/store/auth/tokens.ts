@@ -1,6 +1,7 @@
 /** API tokens and enrollment tokens. Only their hashes are stored. */
 import { createHash, randomBytes } from "node:crypto";
 import { CHANNELS } from "../../domain/channels.ts";
+import { failure } from "../../domain/errors.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import type { Rights } from "../../domain/access/rights.ts";
@@ -16,6 +17,8 @@ export type ApiTokenRow = Rights & {
   owner: string;
   createdAt: Date;
   createdBy: string;
+  /** The IDs of the API token that created this one, of that token's creator, and so on. */
+  ancestors: string[];
   expiresAt: Date | null;
   revokedAt: Date | null;
 };
@@ -30,20 +33,19 @@ export type EnrollmentTokenRow = Omit<ApiTokenRow, "owner" | keyof Rights> & {
 };
 
 const API_COLUMNS = `id, name, owner, role, fleet_roles as "fleetRoles", fleets_only as "fleetsOnly",
-  created_at as "createdAt", created_by as "createdBy",
+  created_at as "createdAt", created_by as "createdBy", ancestors,
   expires_at as "expiresAt", revoked_at as "revokedAt"`;
 const ENROLLMENT_COLUMNS = `id, name, labels, fleets, watch_only as "watchOnly",
-  created_at as "createdAt", created_by as "createdBy",
+  created_at as "createdAt", created_by as "createdBy", ancestors,
   expires_at as "expiresAt", revoked_at as "revokedAt", closed_at as "closedAt",
   (select p.name from enrollment_tokens p where p.id = enrollment_tokens.successor_of) as "successorOf"`;
 
-type NewApiToken = Rights & { name: string; owner: string; createdBy: string; expiresAt: Date | null; at: Date };
-type NewEnrollmentToken = {
+type Origin = { createdBy: string; ancestors?: readonly string[]; at: Date };
+type NewApiToken = Rights & Origin & { name: string; owner: string; expiresAt: Date | null };
+type NewEnrollmentToken = Origin & {
   name: string;
   labels: Record<string, string>;
-  createdBy: string;
   expiresAt: Date | null;
-  at: Date;
   fleets?: string[] | undefined;
   watchOnly?: boolean | undefined;
   /** The ID of the predecessor token, whose limits the new token inherits. */
@@ -51,12 +53,29 @@ type NewEnrollmentToken = {
   closedAt?: Date | null;
 };
 
+/** Serializes creation and revocation, so that a revocation misses no token. Take it before any row lock. */
+export const lockTokens = (tx: Db): Promise<unknown> =>
+  tx.query("select pg_advisory_xact_lock(hashtextextended('tokens', 167))");
+
+/** The ancestors of a token that `creator` is about to create. Throws if `creator` has just been revoked. */
+export async function lockAncestors(tx: Db, creator: { id: string } | undefined): Promise<string[]> {
+  if (creator === undefined) return [];
+  await lockTokens(tx);
+  const { rows } = await tx.query<{ ancestors: string[] }>(
+    "select ancestors from api_tokens where id = $1 and revoked_at is null",
+    [creator.id],
+  );
+  if (rows[0] === undefined) throw failure("unauthenticated", undefined);
+  return [creator.id, ...rows[0].ancestors];
+}
+
 /** Creates an API token and returns its secret, which cannot be read again. Undefined if the name is taken. */
 export async function createApiToken(db: Db, it: NewApiToken): Promise<(ApiTokenRow & { token: string }) | undefined> {
   const token = newSecret("myr_api_");
   const { rows } = await db.query<ApiTokenRow>(
-    `insert into api_tokens (name, owner, role, hash, created_by, expires_at, created_at, fleet_roles, fleets_only)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9)
+    `insert into api_tokens (name, owner, role, hash, created_by, expires_at, created_at, fleet_roles, fleets_only,
+       ancestors)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
      on conflict (name) do nothing returning ${API_COLUMNS}`,
     [
       it.name,
@@ -68,6 +87,7 @@ export async function createApiToken(db: Db, it: NewApiToken): Promise<(ApiToken
       it.at,
       jsonb(it.fleetRoles ?? []),
       it.fleetsOnly === true,
+      it.ancestors ?? [],
     ],
   );
   return rows[0] && { ...rows[0], token };
@@ -82,8 +102,8 @@ export async function createEnrollmentToken(
   const { rows } = await db.query<EnrollmentTokenRow>(
     `insert into enrollment_tokens
        (name, labels, hash, created_by, expires_at, created_at, successor_of, closed_at, fleets, watch_only,
-        recovers_unproven_until)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, null)
+        ancestors, recovers_unproven_until)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, null)
      on conflict (name) do nothing returning ${ENROLLMENT_COLUMNS}`,
     [
       it.name,
@@ -96,6 +116,7 @@ export async function createEnrollmentToken(
       it.closedAt ?? null,
       it.fleets ?? null,
       it.watchOnly === true,
+      it.ancestors ?? [],
     ],
   );
   if (rows[0] === undefined) return undefined;
@@ -110,7 +131,7 @@ export async function createEnrollmentToken(
  */
 export async function rotateEnrollmentToken(
   tx: Db,
-  it: { id: string; name: string | undefined; endsAt: Date | null; createdBy: string; at: Date },
+  it: Origin & { id: string; name: string | undefined; endsAt: Date | null },
 ): Promise<(EnrollmentTokenRow & { token: string; predecessor: string }) | "name_taken" | undefined> {
   const { rows } = await tx.query<{
     name: string;
@@ -124,10 +145,10 @@ export async function rotateEnrollmentToken(
   );
   const old = rows[0];
   if (old === undefined) return undefined;
-  const { createdBy, at } = it;
+  const { createdBy, ancestors = [], at } = it;
   const name = it.name ?? nextName(old.name, new Set(old.names));
   const next = { name, labels: old.labels, createdBy, expiresAt: null, at, successorOf: it.id, closedAt: old.closedAt };
-  const created = await createEnrollmentToken(tx, next);
+  const created = await createEnrollmentToken(tx, { ...next, ancestors });
   if (created === undefined) return "name_taken";
   if (it.endsAt !== null)
     await tx.query("update enrollment_tokens set expires_at = least(expires_at, $2) where id = $1", [it.id, it.endsAt]);

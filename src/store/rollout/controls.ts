@@ -223,6 +223,7 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (wave === undefined) return;
     const entry: ApprovalEntry = { principal: call.principal, at: now.toISOString(), reason: call.reason ?? "" };
     if (call.signIn?.isOidc === true) entry.isOidc = true;
+    if (call.signIn?.account !== undefined) entry.account = call.signIn.account;
     const earlier = countedApprovals(wave.approval, row.approvals[String(wave.k)] ?? [], call.signIn);
     const approvals = { ...row.approvals, [wave.k]: [...earlier, entry] };
     await tx.query("update rollouts set approvals = $3 where fleet = $1 and n = $2", [

@@ -1,6 +1,8 @@
 /** `auth.oidc.requiredForTwoPerson` through the API and the real workflow. Sign-in is tested in api-sign-in.test.ts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createIdentityProvider } from "../../../src/api/auth/identity-provider.ts";
+import { oidcOf } from "../../../src/domain/config/oidc.ts";
+import { serverSchema } from "../../../src/domain/config/server-schema.ts";
 import { insertSession, type SessionWay } from "../../../src/store/auth/sessions.ts";
 import { createTestApi, TEST_URL, type TestApi } from "../../support/worlds/api.ts";
 import { createRolloutWorld, type World } from "../../support/worlds/rollout-world.ts";
@@ -24,8 +26,10 @@ afterAll(async () => {
 
 type Headers = Record<string, string>;
 
-async function startApi(requiredForTwoPerson: boolean): Promise<TestApi> {
-  const settings = { issuer: "https://id.example.com", clientId: "myriarch", scopes: ["openid"] };
+async function startApi(keys: { requiredForTwoPerson?: false }): Promise<TestApi> {
+  const oidc = { issuer: "https://id.example.com", clientId: "myriarch", roles: { operator: ["*"] }, ...keys };
+  const settings = oidcOf(serverSchema.shape.auth.parse({ oidc }).oidc);
+  if (settings === undefined) throw new Error("OIDC is not configured");
   const provider = createIdentityProvider({
     settings,
     clientSecret: undefined,
@@ -33,15 +37,13 @@ async function startApi(requiredForTwoPerson: boolean): Promise<TestApi> {
     allowHttp: false,
     now,
   });
-  const roles = { viewer: [], operator: ["*"], admin: [] };
-  const rules = { nameClaim: "email", roleClaim: "groups", roles, requiredForTwoPerson };
-  const api = await createTestApi({ world, now, identity: { provider, rules }, tokens: apis.length === 0 });
+  const api = await createTestApi({ world, now, identity: { provider, rules: settings }, tokens: apis.length === 0 });
   apis.push(api);
   return api;
 }
 
-async function session(principal: string, via: SessionWay): Promise<Headers> {
-  const who = { principal, role: "operator", via, now: now(), address: "", agent: "" } as const;
+async function session(principal: string, via: SessionWay, account = principal): Promise<Headers> {
+  const who = { principal, account, role: "operator", via, now: now(), address: "", agent: "" } as const;
   return { cookie: `myriarch_session=${(await insertSession(world.pool, who)).secret}`, origin: TEST_URL };
 }
 
@@ -55,17 +57,17 @@ const button = async ({ app }: TestApi, headers: Headers): Promise<unknown> =>
 const approvers = async (): Promise<string[]> =>
   (await world.rollout(1)).approvals["0"]?.map(({ principal }) => principal) ?? [];
 
-test("with requiredForTwoPerson only OIDC sessions count for two_person, and earlier token approvals are withdrawn [V22]", async () => {
+test("with OIDC only its sessions count for two_person, and earlier token approvals are withdrawn [V22]", async () => {
   await world.hosts.add("h0");
   await world.commit("0.161.0", { waves: [{ name: "all", upTo: "100%", approval: "two_person" }] });
   await world.state(1, "waiting_approval");
-  const lax = await startApi(false);
+  const lax = await startApi({ requiredForTwoPerson: false });
   await world.control("pause");
   const ana = await session("ana", "oidc");
   expect([await approve(lax, lax.as.admin), await approve(lax, ana)]).toEqual([200, 200]);
   expect(await approvers()).toEqual(["admin-owner", "ana"]);
 
-  const strict = await startApi(true);
+  const strict = await startApi({});
   expect(await approvers()).toEqual(["ana"]);
   const { rows } = await world.pool.query("select detail from audit where action = 'rollout.withdraw_approval'");
   expect(rows).toMatchObject([{ detail: { wave: "all", approvers: ["admin-owner"] } }]);
@@ -74,6 +76,8 @@ test("with requiredForTwoPerson only OIDC sessions count for two_person, and ear
     expect(await button(strict, headers)).toMatchObject({ allowed: false, code: "control_conflict" });
     expect(await approve(strict, headers)).toBe(409);
   }
+  expect(await approve(strict, await session("ana-renamed", "oidc", "ana"))).toBe(200);
+  expect(await approvers()).toEqual(["ana"]);
   expect((await world.rollout(1)).state).toBe("waiting_approval");
 
   const bob = await session("bob", "oidc");
@@ -88,10 +92,10 @@ test("tokens count as their owners, and the worker audits which token approved [
   await world.hosts.add("h1");
   await world.commit("0.161.0", { waves: [{ name: "all", upTo: "100%", approval: "two_person" }] });
   await world.state(1, "waiting_approval");
-  const lax = apis[0] ?? (await startApi(false));
+  const lax = apis[0] ?? (await startApi({ requiredForTwoPerson: false }));
   const fleetRoles = [{ role: "operator", fleets: [world.fleet] }];
   const tokenOf = (name: string, owner: string) => createToken(lax, "api", { name, owner, fleetRoles });
-  const [ana, again, ben] = [await tokenOf("a1", "ana"), await tokenOf("a2", "ana"), await tokenOf("b1", "ben")];
+  const [ana, again, ben] = [await tokenOf("a1", "ana"), await tokenOf("a2", "Ana"), await tokenOf("b1", "ben")];
 
   expect(await approve(lax, ana.headers)).toBe(200);
   const repeated = await lax.app.inject({
@@ -111,7 +115,7 @@ test("tokens count as their owners, and the worker audits which token approved [
   ).toMatchObject({
     items: [
       { principal: "ben", token: { id: ben.id, name: "b1" } },
-      { principal: "ana", token: { id: again.id, name: "a2" }, detail: { changed: false } },
+      { principal: "Ana", token: { id: again.id, name: "a2" }, detail: { changed: false } },
       { principal: "ana", token: { id: ana.id, name: "a1" } },
     ],
   });

@@ -8,7 +8,7 @@ import * as schemas from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { setTokenClosed } from "../../../store/auth/token-members.ts";
-import { rotateEnrollmentToken } from "../../../store/auth/tokens.ts";
+import { lockAncestors, rotateEnrollmentToken } from "../../../store/auth/tokens.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { certificateRoutes } from "./certificates.ts";
 import { hostCredentialRoutes } from "./host-credentials.ts";
@@ -77,7 +77,8 @@ function rotate(deps: Deps, by: Principal, id: string, body: NonNullable<z.outpu
   return transaction(deps.pool, async (tx) => {
     const at = deps.now();
     const endsAt = body.endsAt === undefined ? null : new Date(body.endsAt);
-    const created = await rotateEnrollmentToken(tx, { id, name: body.name, endsAt, createdBy: by.name, at });
+    const origin = { createdBy: by.name, ancestors: await lockAncestors(tx, by.token), at };
+    const created = await rotateEnrollmentToken(tx, { id, name: body.name, endsAt, ...origin });
     if (created === undefined) throw failure("not_found", { what: `token ${id}` });
     if (created === "name_taken") throw failure("already_exists", { what: `an enrollment token named ${body.name}` });
     const detail = { id, successor: created.name, successorId: created.id, endsAt: endsAt?.toISOString() ?? null };

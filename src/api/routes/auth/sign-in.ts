@@ -20,7 +20,7 @@ import {
   SESSION_MS,
   type OpenedSession,
 } from "../../../store/auth/sessions.ts";
-import { newSecret } from "../../../store/auth/tokens.ts";
+import { hashSecret, newSecret } from "../../../store/auth/tokens.ts";
 import { CALLBACK_PATH, stateOf, type IdentityProvider, type SignedIn } from "../../auth/identity-provider.ts";
 import { problemOf, toFailure } from "../../http/problem.ts";
 import {
@@ -210,6 +210,8 @@ async function openFor(
       principal: name,
       ...rights,
       via: "oidc",
+      // Approvals store it, and they appear in workflow histories.
+      account: hashSecret(JSON.stringify([issuer, subject])).toString("hex"),
       now,
       ...browserOf(request, deps),
     });

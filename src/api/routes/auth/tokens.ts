@@ -5,20 +5,29 @@ import { failure } from "../../../domain/errors.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import * as schemas from "../../../domain/access/token.ts";
-import { appendAudit } from "../../../store/auth/audit.ts";
+import { appendAudit, appendAudits } from "../../../store/auth/audit.ts";
 import { countTokenHosts, NO_HOSTS } from "../../../store/auth/token-members.ts";
-import { transaction, type Pool } from "../../../store/database.ts";
+import { transaction, type Db, type Pool } from "../../../store/database.ts";
 import {
   createApiToken,
   createEnrollmentToken,
   listApiTokens,
   listEnrollmentTokens,
+  lockAncestors,
+  lockTokens,
   revokeToken,
   type ApiTokenRow,
   type EnrollmentTokenRow,
 } from "../../../store/auth/tokens.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { rightsFrom, rightsOf } from "../../../domain/access/rights.ts";
+import {
+  planRevocation,
+  tokenNames,
+  type CreatedChoice,
+  type Revocation,
+  type RevocationRequest,
+} from "../../../domain/access/revocation.ts";
 
 type TokenDeps = { pool: Pool; now: () => Date };
 const config = { access: "admin" } as const;
@@ -69,10 +78,7 @@ function enrollmentTokenRoutes(app: App, deps: TokenDeps): void {
     url: "/tokens/enrollment",
     config,
     schema: { tags, summary: "List enrollment tokens", response: { ...problems, 200: schemas.enrollmentTokens } },
-    handler: async () => {
-      const [rows, counts] = await Promise.all([listEnrollmentTokens(deps.pool), countTokenHosts(deps.pool)]);
-      return { items: rows.map((row) => ({ ...showEnrollmentToken(row), ...(counts.get(row.id) ?? NO_HOSTS) })) };
-    },
+    handler: async () => ({ items: await showEnrollmentTokens(deps.pool) }),
   });
   app.route({
     method: "POST",
@@ -101,11 +107,12 @@ const revokeRoute = (app: App, deps: TokenDeps): unknown =>
       tags,
       summary: "Revoke a token",
       description:
-        "Takes effect on the token's next request. An enrollment token cuts off all its hosts, including those with their own credential.",
+        "Takes effect on the token's next request. An API token takes the tokens that it created with it, except the caller's own and enrollment tokens that have hosts. An enrollment token cuts off all its hosts, including those with their own credential.",
       params: z.object({ kind: z.enum(["api", "enrollment"]), id: uid }),
+      querystring: schemas.revocationQuery,
       response: { ...problems, 200: schemas.revoked },
     },
-    handler: async (request) => revoke(deps, principalOf(request), request.params),
+    handler: async (request) => revoke(deps, principalOf(request), request.params, request.query.created),
   });
 
 function newApiToken(deps: TokenDeps, by: Principal, body: z.output<typeof schemas.newApiToken>) {
@@ -120,6 +127,7 @@ function newApiToken(deps: TokenDeps, by: Principal, body: z.output<typeof schem
       owner,
       ...rights,
       createdBy: by.name,
+      ancestors: await lockAncestors(tx, by.token),
       expiresAt: dateOrNull(body.expiresAt),
       at,
     });
@@ -143,6 +151,7 @@ function newEnrollmentToken(deps: TokenDeps, by: Principal, body: z.output<typeo
       fleets: body.fleets,
       watchOnly: body.watchOnly,
       createdBy: by.name,
+      ancestors: await lockAncestors(tx, by.token),
       expiresAt: dateOrNull(body.expiresAt),
       at,
     });
@@ -159,15 +168,46 @@ function newEnrollmentToken(deps: TokenDeps, by: Principal, body: z.output<typeo
   });
 }
 
-function revoke(deps: TokenDeps, by: Principal, { kind, id }: { kind: "api" | "enrollment"; id: string }) {
+type Named = { kind: "api" | "enrollment"; id: string };
+
+function revoke(deps: TokenDeps, by: Principal, { kind, id }: Named, created: CreatedChoice | undefined) {
   return transaction(deps.pool, async (tx) => {
     const at = deps.now();
+    await lockTokens(tx);
+    const request = { created, caller: by.token?.id, now: at.toISOString() };
+    const { alsoRevoked = [], kept = [] } = kind === "api" ? await checkRevocation(tx, id, request) : {};
     const row = await revokeToken(tx, kind, id, at);
     if (row === undefined) throw failure("not_found", { what: `token ${id}` });
+    for (const it of alsoRevoked) await revokeToken(tx, it.kind, it.id, at);
     const cutOff = kind === "enrollment" && { hosts: (await countTokenHosts(tx)).get(id.toLowerCase())?.hosts ?? 0 };
-    if (row.changed) await appendAudit(tx, accepted(by, "tokens.revoke", `${kind}/${row.name}`, { id, ...cutOff }), at);
-    return { id, ...row, ...cutOff };
+    const effects = { ...cutOff, ...(kept.length > 0 && { kept }) };
+    const entries = [
+      ...(row.changed ? [accepted(by, "tokens.revoke", `${kind}/${row.name}`, { id, ...effects })] : []),
+      ...alsoRevoked.map((it) =>
+        accepted(by, "tokens.revoke", `${it.kind}/${it.name}`, { id: it.id, revokedWith: row.name }),
+      ),
+    ];
+    await appendAudits(tx, entries, at);
+    return { id, ...row, ...effects, ...(alsoRevoked.length > 0 && { alsoRevoked }) };
   });
+}
+
+async function checkRevocation(tx: Db, id: string, request: RevocationRequest): Promise<Revocation> {
+  const api = (await listApiTokens(tx)).map(showApiToken);
+  const token = api.find((it) => it.id === id.toLowerCase());
+  if (token === undefined) throw failure("not_found", { what: `token ${id}` });
+  const plan = planRevocation(token, { api, enrollment: await showEnrollmentTokens(tx) }, request);
+  if (plan.needsChoice === undefined) return plan;
+  throw failure("token_has_created", {
+    token: token.name,
+    because: plan.needsChoice,
+    created: tokenNames(plan.alsoRevoked),
+  });
+}
+
+async function showEnrollmentTokens(db: Db) {
+  const [rows, counts] = [await listEnrollmentTokens(db), await countTokenHosts(db)];
+  return rows.map((row) => ({ ...showEnrollmentToken(row), ...(counts.get(row.id) ?? NO_HOSTS) }));
 }
 
 const accepted = (by: Principal, action: string, object: string, detail: Record<string, unknown>) =>

@@ -40,6 +40,7 @@ const KEY = z.string().min(1).max(200);
  */
 const signInOf = ({ session }: Principal, { identity }: RolloutRouteDeps): SignIn => ({
   isOidc: session?.via === "oidc",
+  account: session?.account ?? undefined,
   isOidcRequired: identity?.rules.requiredForTwoPerson === true,
 });
 

@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { answered, given } from "../../../client/client.ts";
 import { snippetScript, withToken } from "../../../domain/agents/enrollment-snippet.ts";
 import { plural } from "../../../domain/plural.ts";
@@ -6,6 +6,7 @@ import type { Context } from "../../command.ts";
 import { UsageError } from "../../usage-error.ts";
 import { shortTime, table, type Column } from "../../output/print.ts";
 import { rightsText } from "../../../domain/access/rights.ts";
+import { describeKept, planRevocation, tokenNames, type CreatedChoice } from "../../../domain/access/revocation.ts";
 import { addCertificateLimits } from "./certificate-limits.ts";
 import { readLimits, type RightsOptions } from "./token-rights.ts";
 
@@ -44,20 +45,7 @@ export function addTokens(program: Command, context: Context): void {
     .argument("<kind>", "api or enrollment")
     .description("List tokens, without their secrets")
     .action(async (kind: string) => list(context, kindOf(kind)));
-  tokens
-    .command("revoke")
-    .argument("<kind>", "api or enrollment")
-    .argument("<id>", "Token ID")
-    .description("Revoke a token; an enrollment token cuts off all hosts that enrolled with it")
-    .option("--dry-run", "Enrollment tokens: count the hosts that would be cut off, but revoke nothing")
-    .action(async (kind: string, id: string, { dryRun }: { dryRun?: boolean }) => {
-      if (dryRun === true) return previewRevocation(context, kindOf(kind), id);
-      const api = await context.api();
-      const path = { kind: kindOf(kind), id };
-      const answer = await answered(api.DELETE("/api/v1/tokens/{kind}/{id}", { params: { path } }));
-      const cutOff = (answer.hosts ?? 0) === 0 ? "" : `; ${plural(answer.hosts ?? 0, "host")} cut off`;
-      context.show(answer, () => `${answer.name}: ${answer.changed ? "revoked" : "already revoked"}${cutOff}`);
-    });
+  addRevoke(tokens, context);
   addRotate(tokens, context);
   addClosing(tokens, context);
   addCertificates(tokens, context);
@@ -71,10 +59,55 @@ async function findEnrollment(context: Context, name: string) {
   return found;
 }
 
-async function previewRevocation(context: Context, kind: "api" | "enrollment", id: string): Promise<void> {
-  if (kind === "api") throw new UsageError("--dry-run applies only to enrollment tokens");
+function addRevoke(tokens: Command, context: Context): void {
+  tokens
+    .command("revoke")
+    .argument("<kind>", "api or enrollment")
+    .argument("<id>", "Token ID")
+    .description("Revoke an API token and the tokens that it created, or an enrollment token and its hosts' access")
+    .addOption(
+      new Option("--created <choice>", "API tokens: what to do with the tokens that it created").choices([
+        "revoke",
+        "keep",
+      ]),
+    )
+    .option("--dry-run", "Show the tokens or the number of hosts that this affects, but revoke nothing")
+    .action(async (kind: string, id: string, { dryRun, created }: { dryRun?: boolean; created?: CreatedChoice }) => {
+      const path = { kind: kindOf(kind), id };
+      if (created !== undefined && path.kind !== "api") throw new UsageError("--created applies only to API tokens");
+      if (dryRun === true)
+        return path.kind === "api" ? previewApi(context, id, created) : previewEnrollment(context, id);
+      const params = { path, query: given({ created }) };
+      const answer = await answered((await context.api()).DELETE("/api/v1/tokens/{kind}/{id}", { params }));
+      const { name, changed, hosts = 0, alsoRevoked = [], kept = [] } = answer;
+      const lines = [
+        `${name}: ${changed ? "revoked" : "already revoked"}${hosts === 0 ? "" : `; ${plural(hosts, "host")} cut off`}`,
+        ...(alsoRevoked.length === 0 ? [] : [`Also revoked: ${tokenNames(alsoRevoked)}.`]),
+        ...describeKept(kept),
+      ];
+      context.show(answer, () => lines.join("\n"));
+    });
+}
+
+async function previewEnrollment(context: Context, id: string): Promise<void> {
   const it = await findEnrollment(context, id);
   context.show(it, () => `${it.name}: revoking it cuts off ${plural(it.hosts, "host")}`);
+}
+
+async function previewApi(context: Context, id: string, created: CreatedChoice | undefined): Promise<void> {
+  const client = await context.api();
+  const { items: api } = await answered(client.GET("/api/v1/tokens/api"));
+  const { items: enrollment } = await answered(client.GET("/api/v1/tokens/enrollment"));
+  const token = api.find((it) => it.id === id || it.name === id);
+  if (token === undefined) throw new UsageError(`API token ${id} not found`);
+  const caller = (await answered(client.GET("/api/v1/me"))).tokenId;
+  const plan = planRevocation(token, { api, enrollment }, { created, caller, now: new Date().toISOString() });
+  const lines = [
+    `${token.name}: revoking it also revokes ${tokenNames(plan.alsoRevoked) || "no other token"}`,
+    ...describeKept(plan.kept),
+    ...(plan.needsChoice === undefined ? [] : [`It needs --created, because ${plan.needsChoice}.`]),
+  ];
+  context.show({ id: token.id, name: token.name, ...plan }, () => lines.join("\n"));
 }
 
 function addClosing(tokens: Command, context: Context): void {

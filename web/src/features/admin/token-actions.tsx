@@ -5,6 +5,8 @@ import { quoted, textOf, type Action } from "../../ui/action-dialog.tsx";
 import { untilField } from "../../ui/fields/until-field.tsx";
 import { parseLabels, TOKEN_NAME_FIELD } from "../enroll/enroll-text.ts";
 import type { ApiToken, DeniedCertificate, EnrollmentToken, Session } from "./token-queries.ts";
+import { CreatedTokensField } from "./created-tokens-field.tsx";
+import { describeKept, tokenNames, type Revocation } from "../../../../src/domain/access/revocation.ts";
 import { FleetsField, fleetsIn, RightsFields, rightsIn } from "./rights-fields.tsx";
 
 /** A token that was just created. This is the only time that its secret is known. */
@@ -190,10 +192,16 @@ export const revokeToken = (
   call: "DELETE /tokens/{kind}/{id}",
   reason: "none",
   danger: true,
-  command: () => `myrctl tokens revoke ${kind} ${id}`,
-  send: async (_form, key) => {
-    const { changed } = await sendChange<{ changed: boolean }>("DELETE", `/tokens/${kind}/${id}`, undefined, key);
-    return changed ? "Revoked" : "Already revoked";
+  ...(kind === "api" && { fields: <CreatedTokensField id={id} /> }),
+  command: (form) => `myrctl tokens revoke ${kind} ${id}${flag("created", optionalText(form, "created")["created"])}`,
+  send: async (form, key) => {
+    const created = textOf(form, "created");
+    const path = `/tokens/${kind}/${id}${created === "" ? "" : `?created=${created}`}`;
+    const answer = await sendChange<Partial<Revocation> & { changed: boolean }>("DELETE", path, undefined, key);
+    const { changed, alsoRevoked = [], kept = [] } = answer;
+    const also = alsoRevoked.length === 0 ? "" : `, with ${tokenNames(alsoRevoked)}`;
+    const more = kept.length === 0 ? "" : `. ${describeKept(kept).join(" ")}`;
+    return `${changed ? "Revoked" : "Already revoked"}${also}${more}`;
   },
   invalidates: [...TOKENS, ["sessions"]],
 });
