@@ -252,7 +252,8 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     "extends: base\nconfig:\n  dashboards: {home: x}",
   ),
   plaintext_secret: inSpec(
-    "A key such as `password` or `token` has a value that is neither a reference nor a template.",
+    "A value is or contains a [secret](../guides/validate.md#keep-secrets-out-of-git). The server reports it as a " +
+      "warning if it has applied that secret in the same object before.",
     "Blueprint",
     "extends: base\nconfig:\n  exporters:\n    debug: {password: hunter2}",
   ),

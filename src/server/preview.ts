@@ -9,6 +9,7 @@ import type { ServerSettings } from "../domain/config/server-config.ts";
 import { failure } from "../domain/errors.ts";
 import { redactGitText } from "../domain/gitops/remote-names.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
+import { tolerateAppliedSecrets } from "../activities/gitops/applied-secrets.ts";
 import { applyTeams } from "../activities/gitops/apply-teams.ts";
 import type { FleetLimit } from "../domain/fleet/fleet-patterns.ts";
 import { isInFolder, type Ownership } from "../domain/teams/ownership.ts";
@@ -41,8 +42,8 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     commit: string | null,
     visible: FleetLimit,
   ): Promise<ValidatedRevision> => {
-    const validate = (some: readonly RepositoryFile[]): Promise<Verdict> =>
-      validator.validate(some, limits, validationOptionsOf(settings));
+    const validate = async (some: readonly RepositoryFile[]): Promise<Verdict> =>
+      tolerateAppliedSecrets(pool, await validator.validate(some, limits, validationOptionsOf(settings)));
     const verdict = await validate(files);
     const base = (await readGitopsState(pool)).appliedCommit;
     return { commit, ...(await applyTeams(pool, ownership, { verdict, files, limits, validate, base, visible })) };

@@ -2,6 +2,7 @@
 import type { IntendedBreak } from "./support/intended.ts";
 
 export const INTENDED_BREAKS: readonly IntendedBreak[] = [
+  { changelog: "`import --keep-secrets`", breaks: { commands: ["myrctl import --keep-secrets"] } },
   {
     changelog: "`onNoEvidence: hold`",
     breaks: {

@@ -59,7 +59,7 @@ function lostComments(originals: readonly Source[], { files }: ImportPlan): stri
 
 /** What a host gets of an imported configuration, if it cannot count by service and if it can. */
 function renderingsOf(source: Source): { plain: string; counted: string } {
-  const verdict = verdictOf(planImport([source], { keepSecrets: true, base: undefined, priority: 100 }));
+  const verdict = verdictOf(planImport([source], { base: undefined, priority: 100 }));
   const [plain = "", counted = ""] = [false, true].flatMap((withCounting) =>
     fleets(verdict).flatMap((fleet) =>
       renderFleet(verdict.objects, fleet, verdict.samples, undefined, withCounting).configurations.map((it) => it.text),
@@ -81,7 +81,7 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
   it("each imports, renders equal to its original and keeps its comments", () => {
     expect(sources.length).toBeGreaterThanOrEqual(146);
     const found = sources.flatMap((source) => {
-      const plan = planImport([source], { keepSecrets: true, base: undefined, priority: 100 });
+      const plan = planImport([source], { base: undefined, priority: 100 });
       return [...problemsOf(plan), ...lostComments([source], plan)];
     });
     expect(found).toEqual([]);
@@ -101,7 +101,7 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
     const families = ["aws-observability-ecs-ecs", "aws-observability-prometheus", "signalfx-otel-logs", "grafana-k8s"];
     for (const family of families) {
       const members = sources.filter(({ label }) => label.startsWith(family));
-      const plan = planImport(members, { keepSecrets: true, base: "shared", priority: 100 });
+      const plan = planImport(members, { base: "shared", priority: 100 });
       expect([plan.base, problemsOf(plan), lostComments(members, plan)], family).toEqual(["shared", [], []]);
     }
   });
@@ -114,7 +114,7 @@ describe.skipIf(!isExpected)("real collector configurations", { timeout: 120_000
   });
 
   it("under the starter's base, each is valid and keeps every key", () => {
-    const plan = planImport(sources, { keepSecrets: false, base: undefined, priority: 100 });
+    const plan = planImport(sources, { base: undefined, priority: 100 });
     const files = [
       ...plan.files.map((file) => ({ ...file, text: file.text.replace(/^ {2}config:$/m, "  extends: base\n$&") })),
       ...starterFiles().map(([path, text]) => ({ path, text, source: path })),

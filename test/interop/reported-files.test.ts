@@ -62,13 +62,13 @@ describe.skipIf(!isExpected)("reported files", { timeout: 120_000 }, () => {
   });
 
   it.each([
-    ["removed-component", ["component_removed"]],
-    ["validate-misses-secret", ["plaintext_secret", "plaintext_secret"]],
-  ])("%s: validate warns, and fails only with --fail-on", async (name, codes) => {
+    ["removed-component", ["component_removed"], 0],
+    ["validate-misses-secret", ["plaintext_secret", "plaintext_secret"], 1],
+  ])("%s: validate reports %j, and exits with %i without --fail-on", async (name, codes, exitCode) => {
     const command = ["validate", join(FOLDER, name, "repo"), "--strict", "--format", "json"];
     const { code, out } = await myrctl([...command, "--fail-on", "all"]);
     expect([code, (JSON.parse(out) as { issues: Issue[] }).issues.map((issue) => issue.code)]).toEqual([1, codes]);
-    expect((await myrctl(command)).code).toBe(0);
+    expect((await myrctl(command)).code).toBe(exitCode);
   });
 
   it("multi-file: import fails with advice to use --merge, and succeeds with it", async () => {

@@ -40,6 +40,12 @@ export function plantedFiles(generation: string): Record<string, string> {
   };
 }
 
+/** Marks each setting as a false alarm, so that a server applies the files. */
+export const allowingSecrets = (files: Record<string, string>): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(files).map(([path, text]) => [path, text.replaceAll(/: .+/g, "$& # myriarch:allow-secret")]),
+  );
+
 const UNQUOTED = [
   "*QZQZQZa",
   "!QZQZQZb x",

@@ -31,6 +31,7 @@ import {
 import { saveKeptPolicies } from "../../store/gitops/kept-policies.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
 import { readAppliedWithheld } from "../../store/gitops/withheld.ts";
+import { noteReplacedSecrets } from "./applied-secrets.ts";
 import { applyTeams, rulesKeyOf } from "./apply-teams.ts";
 import { reportWithheld } from "./report-withheld.ts";
 import { dropDisallowed } from "./drop-choices.ts";
@@ -207,6 +208,7 @@ async function applyRevision(deps: GitopsDeps, { commit, generation }: RevisionR
     await passWithheldStops(tx, stops, { before: { objects: present }, after: { objects }, withheld, earlier });
     const snapshot = { commit, generation: generation + 1, author, subject, objects };
     await saveSnapshot(tx, snapshot, whole, at);
+    await noteReplacedSecrets(tx, present, change);
     await saveKeptPolicies(tx, snapshot, kept, at);
     await recordSync(tx, before, { kind: "applied", commit }, at);
     const dropped = await dropDisallowed(tx, { objects: present }, { commit, objects }, at);

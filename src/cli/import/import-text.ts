@@ -29,7 +29,6 @@ export type ImportReport = {
   base: string | null;
   fleets: { name: string; source: string; label: string; version?: ImageVersion; ephemeral?: boolean }[];
   secrets: SecretPlace[];
-  secretsKept: boolean;
   additions?: Addition[];
   removedExtensions?: RemovedExtension[];
   fromAgent: boolean;
@@ -54,9 +53,9 @@ function originalOf({ fromAgent, fromRawReport, watched }: ImportReport, source:
 }
 
 function provenLines(report: ImportReport): string[] {
-  const { fleets, secrets, secretsKept, watched, additions = [], removedExtensions = [] } = report;
+  const { fleets, secrets, watched, additions = [], removedExtensions = [] } = report;
   return fleets.map(({ name, source }) => {
-    const isChanged = !secretsKept && secrets.some((secret) => fleets.length === 1 || secret.source === source);
+    const isChanged = secrets.some((secret) => fleets.length === 1 || secret.source === source);
     const exceptions = [
       ...((watched?.hostValues.length ?? 0) > 0 ? ["host values"] : []),
       ...(isChanged ? ["secrets"] : []),
@@ -93,12 +92,12 @@ const OTHER_SERVER =
   "If one of these reports to another server, that server loses each host that joins the fleet. To keep reporting to it, " +
   "add the extension to the blueprint with a name such as opamp/other. The name opamp belongs to the supervisor.";
 
-function secretNotes({ secrets, secretsKept, fromAgent }: ImportReport): string[] {
+function secretNotes({ secrets, fromAgent }: ImportReport): string[] {
   const asText = `${AS_TEXT} after a variable keeps a value such as 0123 a string. Leave KEEP_AS_TEXT unset.`;
   return [
     ...(fromAgent && secrets.length > 0 ? [HIDDEN_VALUES] : []),
-    ...(!secretsKept && secrets.some((it) => it.isPart) ? [PARTS] : []),
-    ...(!secretsKept && secrets.some((it) => it.asText) ? [asText] : []),
+    ...(secrets.some((it) => it.isPart) ? [PARTS] : []),
+    ...(secrets.some((it) => it.asText) ? [asText] : []),
   ];
 }
 
@@ -126,7 +125,7 @@ function nextSections({ folder, fleets, written, watched }: ImportReport, self: 
 }
 
 export function importText(report: ImportReport, self: string, fit?: Fit): string {
-  const { folder, fleets, secrets, secretsKept, watched, additions = [] } = report;
+  const { folder, fleets, secrets, watched, additions = [] } = report;
   return [
     ...list(report.written ? `Wrote to ${folder}:` : `Would write to ${folder}:`, report.files),
     provenLines(report).map(visible).join("\n"),
@@ -154,9 +153,7 @@ export function importText(report: ImportReport, self: string, fit?: Fit): strin
       ]),
     ),
     ...list(
-      secretsKept
-        ? "These secrets stay in plain text. Replace them before you commit:"
-        : "These secrets were replaced. Set the variables on each host before it joins the fleet:",
+      "These secrets were replaced. Set the variables on each host before it joins the fleet:",
       secrets.map(
         ({ source, line, path, variable, asText, isPart }) =>
           `${source}${line === null ? "" : `:${line}`}  ${path}  \${env:${variable}}${asText ? AS_TEXT : ""}${isPart ? " (part)" : ""}`,

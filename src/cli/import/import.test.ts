@@ -19,7 +19,7 @@ const config = (...settings: string[]): string =>
 const planOf = (...texts: string[]): ImportPlan =>
   planImport(
     texts.map((text, k) => ({ name: `c${k}`, label: `c${k}.yaml`, text, isMasked: false })),
-    { keepSecrets: false, base: "shared", priority: 100 },
+    { base: "shared", priority: 100 },
   );
 
 function problemsOf(plan: ImportPlan): string[] {
@@ -177,17 +177,11 @@ describe("myrctl import", { timeout: 120_000 }, () => {
     return myrctl(["import", ...Object.keys(files).map((name) => join(folder, name)), "--into", repo, ...flags]);
   }
 
-  it("lists a secret by its line, and writes it only with --keep-secrets", async () => {
-    const files = { "web.yaml": config("password: PLANTED") };
-    const replaced = await run(files);
-    const kept = await run(files, "--keep-secrets", "--name", "kept");
-    for (const { code, out, err } of [replaced, kept]) {
-      expect([code, err]).toEqual([0, ""]);
-      expect(out).toContain("web.yaml:7  exporters.otlphttp.password  ${env:OTLPHTTP_PASSWORD}");
-      expect(out).not.toContain("PLANTED");
-    }
-    expect(await readFile(join(repo, "blueprints/web.yaml"), "utf8")).not.toContain("PLANTED");
-    expect(await readFile(join(repo, "blueprints/kept.yaml"), "utf8")).toContain("PLANTED");
+  it("lists a secret by its line, and does not write it", async () => {
+    const { code, out, err } = await run({ "web.yaml": config("password: PLANTED") });
+    expect([code, err]).toEqual([0, ""]);
+    expect(out).toContain("web.yaml:7  exporters.otlphttp.password  ${env:OTLPHTTP_PASSWORD}");
+    expect(out + (await readFile(join(repo, "blueprints/web.yaml"), "utf8"))).not.toContain("PLANTED");
   });
 
   it("prefixes equal file names with their folders, reads UTF-16, and writes nothing in a dry run", async () => {

@@ -53,7 +53,6 @@ export function addImport(program: Command, context: Context): void {
     .option("--merge", "Merge the files in order into one fleet, as repeated --config options do")
     .option("--base <name>", "Name of the blueprint that similar files share", objectName, "shared")
     .option("--no-base", "Do not extract a shared blueprint")
-    .option("--keep-secrets", "Write literal secrets to the blueprint unchanged")
     .option("--dry-run", "Check and report, but write nothing")
     .addHelpText("after", HELP)
     .action(async (files: string[], flags: ImportFlags) => {
@@ -63,7 +62,7 @@ export function addImport(program: Command, context: Context): void {
     });
 }
 
-function checkUsage(files: readonly string[], { agent, group, only, merge, keepSecrets }: ImportFlags): void {
+function checkUsage(files: readonly string[], { agent, group, only, merge }: ImportFlags): void {
   if ([files[0], agent, group].filter((it) => it !== undefined).length !== 1)
     throw new UsageError("pass either files (- for standard input), --agent HOST or --group ID");
   if (files.filter((file) => file === "-").length > 1) throw new UsageError("pass - only once");
@@ -71,7 +70,4 @@ function checkUsage(files: readonly string[], { agent, group, only, merge, keepS
   const option = agent === undefined ? "--group" : "--agent";
   if (only !== undefined) throw new UsageError(`--only does not work with ${option}`);
   if (merge === true) throw new UsageError(`--merge does not work with ${option}`);
-  if (keepSecrets === true) {
-    throw new UsageError(`--keep-secrets does not work with ${option}, because the server never returns secrets`);
-  }
 }

@@ -137,17 +137,17 @@ test("a date and a whole decimal number keep their type", async () => {
   });
 });
 
-test("a credential in a comment is removed if it has a secret's name, and is otherwise a warning", async () => {
+test("a credential in a comment is removed, and prose and a link stay", async () => {
   const comments = [
     "# old key was: api-key: 9f8e7d6c5b4a39281706f5e4d3c2b1a0SEC1",
     "# before that: 1a2b3c4d5e6f7a8b9c0d1e2f3a4b5c6d",
     "# token: ask the platform team, or see https://git.test/a/blob/9f8e7d6c5b4a39281706f5e4d3c2b1a09f8e7d6c/b",
   ];
-  const { out, repo, paths } = await importTexts([`${comments.join("\n")}\n${configWith("1")}`], "--json");
+  const { repo } = await importTexts([`${comments.join("\n")}\n${configWith("1")}`]);
   const blueprint = await readFile(join(repo, "blueprints/f0.yaml"), "utf8");
   expect(blueprint).not.toContain("SEC1");
-  const line = blueprint.split("\n").findIndex((it) => it.includes("before that")) + 1;
-  expect(JSON.parse(out)).toMatchObject({ warnings: [{ code: "possible_secret", line, source: paths[0] }] });
+  expect(blueprint).toContain("# before that: REMOVED\n");
+  expect(blueprint).toContain(comments[2]);
 });
 
 test("the opamp extensions that the supervisor replaces are left out and listed, and another is a warning", async () => {
@@ -167,10 +167,28 @@ service: {extensions: [opamp, opamp/b, opamp/myriarch]}
   expect(await alone.render()).not.toContain("extensions");
 });
 
-test("a value that may be a secret is listed by its line, and never printed", async () => {
-  const { out, err, paths } = await importTexts([configWith("{key: db.password, value: PLANTED}")]);
-  expect(out).toContain(`(possible_secret); from ${paths[0]}:6`);
-  expect(out + err).not.toContain("PLANTED");
+const TOKEN = "PLANTED9f86d081884c7d659a2feaa0";
+
+test.each([
+  ["{key: db.password, value: PLANTED}", /value: \W?\$\{env:\w+\}/],
+  ["{key: com.splunk.signalfx.access_token, value: Bearer PLANTED}", /Bearer \$\{env:\w+\}/],
+  [`'set(attributes["access_token"], "PLANTED")'`, /"\$\{env:\w+\}\\?"\)/],
+  [`{key: vendor, value: ${TOKEN}}`, /value: \W?\$\{env:\w+\}/],
+  [`https://a.test/in/${TOKEN}/logs`, /in\/\$\{env:\w+\}\/logs/],
+  [`a/$$${TOKEN}`, /a\/\$\{env:\w+\}/],
+  [`"\${env:SITE:-${TOKEN}}"`, /\$\{env:SITE\}/],
+])("the likely secret in %s is replaced, listed by its line, and never printed", async (value, replacement) => {
+  const { out, err, repo } = await importTexts([configWith(value)], "--json");
+  const blueprint = await readFile(join(repo, "blueprints/f0.yaml"), "utf8");
+  expect(out + err + blueprint).not.toContain("PLANTED");
+  expect(blueprint).toMatch(replacement);
+  expect(JSON.parse(out)).toMatchObject({ secrets: [{ line: 6 }], warnings: [] });
+});
+
+test("a component's ID is not taken for a secret", async () => {
+  const pipelines = `{pipelines: {logs: {receivers: [nop], exporters: [debug/${TOKEN}]}}}`;
+  const text = `receivers: {nop: {}}\nexporters: {debug/${TOKEN}: {}}\nservice: ${pipelines}\n`;
+  expect(JSON.parse((await importTexts([text], "--json")).out)).toMatchObject({ secrets: [] });
 });
 
 test.each([

@@ -28,7 +28,6 @@ export type ImportFlags = {
   only?: string[];
   merge?: boolean;
   base: string | false;
-  keepSecrets?: boolean;
   dryRun?: boolean;
 };
 
@@ -67,13 +66,12 @@ function readSources(files: readonly string[], flags: ImportFlags, context: Cont
 
 async function importSources(read: Sources, flags: ImportFlags, { validator }: Running): Promise<ImportReport> {
   const { into } = flags;
-  const keepSecrets = flags.keepSecrets === true;
   const existing = existsSync(into) ? await readFolder(into, DEFAULT_LIMITS) : [];
   const before = await validator.validate(existing, DEFAULT_LIMITS);
   // Imported fleets get a higher priority than the others, so that a host with the import label moves to its new fleet.
   const others = fleets(before).filter(({ spec }) => spec.selector.matchLabels?.[IMPORT_LABEL] === undefined);
   const priority = Math.max(0, ...others.map(({ spec }) => spec.priority)) + 100;
-  const plan = planImport(read.sources, { keepSecrets, base: flags.base || undefined, priority });
+  const plan = planImport(read.sources, { base: flags.base || undefined, priority });
   refuseExisting(plan, into);
   const after = await validator.validate([...existing, ...repositoryFiles(plan)], DEFAULT_LIMITS);
   const added = addedIssues(before, after);
@@ -103,7 +101,6 @@ async function importSources(read: Sources, flags: ImportFlags, { validator }: R
       ...(isEphemeral && { ephemeral: true }),
     })),
     secrets: plan.secrets,
-    secretsKept: keepSecrets,
     ...(plan.additions.length > 0 && { additions: plan.additions }),
     ...(removedExtensions.length > 0 && { removedExtensions }),
     fromAgent: (flags.agent ?? flags.group) !== undefined,

@@ -62,7 +62,8 @@ export function printFallback(
     context.io.err([title, ...result.problems].map(visible).join("\n  "));
     return 1;
   }
-  for (const { text } of shownConfigurations([result], snapshot.objects, options, context))
-    context.showFile({ fleet: fleet.name, text }, () => text.replace(/\n$/, ""));
+  const text = shownConfigurations([result], snapshot.objects, options, context)?.[0]?.text;
+  if (text === undefined) return 1;
+  context.showFile({ fleet: fleet.name, text }, () => text.replace(/\n$/, ""));
   return 0;
 }

@@ -47,14 +47,15 @@ With --agent FILE, it uses the agents in that file instead, which has the format
 
 A single configuration is printed byte for byte. Several are printed as separate YAML documents, each starting
 with a comment (host, version, SHA-256). With --json, they are printed as JSON.
-On a terminal, secrets are masked. A file or pipe gets the exact text, so pass --mask for a CI log.
+On a terminal, secrets are masked. A file or pipe gets the exact text, and needs --mask or --no-mask if it has a secret.
 
 By default, the server adds counting by service for each host that can count. --counting shows those components.
 
 With --fallback, it uses no sample. The names of host, node, pod and namespace become references to the
 environment variables of the collector chart. Any other attribute that a template reads needs --attribute.
 
-Exit codes: 0 rendered, 1 the revision is invalid, no agent matches or no fallback suits all pods, 2 could not run.
+Exit codes: 0 rendered; 1 the revision is invalid, no agent matches, no fallback suits all pods or the output has a
+secret; 2 could not run.
 
 Examples:
   myrctl render --fleet edge
@@ -74,7 +75,7 @@ export function addRender(program: Command, context: Context): void {
     .option("--collector-version <version>", "Collector version that templates see (default: the fleet's)")
     .option("--counting", "Add the counting by service that hosts get by default")
     .option("--mask", "Mask secrets (default: only on a terminal and with --diff)")
-    .option("--no-mask", "Print the exact configuration on a terminal too");
+    .option("--no-mask", "Print the exact configuration, including its secrets");
   addFallbackOptions(command);
   addRemoteOptions(command, "ref")
     .addHelpText("after", HELP)
@@ -106,6 +107,7 @@ async function runRender(
   if (render(true).configurations.some(({ text }, at) => text !== rendering.configurations[at]?.text))
     context.io.err("note: hosts that can count by service also get the components that --counting shows");
   const configurations = shownConfigurations(rendering.configurations, verdict.objects, options, context);
+  if (configurations === undefined) return 1;
   if (configurations.length > 0) context.showFile(configurations, () => print(configurations));
   return codeOf(rendering);
 }

@@ -1,8 +1,8 @@
 /** Checks that the commands that read a repository do not leak its secrets. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { myrctl } from "../../../test/support/myrctl.ts";
-import { BROKEN_FILES, LEAK, plantedFiles } from "../../../test/support/planted-secrets.ts";
-import { createGitRepository, type GitRepository } from "../../../test/support/worlds/git-repository.ts";
+import { allowingSecrets, BROKEN_FILES, LEAK, plantedFiles } from "../../../test/support/planted-secrets.ts";
+import { createGitRepository, object, type GitRepository } from "../../../test/support/worlds/git-repository.ts";
 import type { Issue } from "../../domain/gitops/issue-codes.ts";
 
 let repository: GitRepository;
@@ -34,12 +34,30 @@ test("validate reports each secret where it is written", async () => {
   ]);
 });
 
-test("a secret fails --strict only if release 0.2.0 reported it", async () => {
-  expect((await run("validate --strict")).code).toBe(0);
-  expect((await run("validate --fail-on plaintext_secret")).code).toBe(1);
-  const { issues } = JSON.parse((await run("validate --format json", broken)).out) as { issues: Issue[] };
-  const strict = issues.filter(({ code, advisory }) => code === "plaintext_secret" && advisory !== true);
-  expect(strict.map(({ path }) => path)).toEqual(["spec.config.password"]);
+test.each(["validate", "validate --strict", "validate --fail-on plaintext_secret"])(
+  "a secret fails %s",
+  async (line) => {
+    const { code, out } = await run(`${line} --format json`);
+    const { issues } = JSON.parse(out) as { issues: Issue[] };
+    const severities = issues.filter((it) => it.code === "plaintext_secret").map(({ severity }) => severity);
+    expect([code, new Set(severities)]).toEqual([1, new Set(["error"])]);
+  },
+);
+
+test("a comment on its line, or alone above it, marks a false alarm, which stays masked", async () => {
+  const marked = await createGitRepository();
+  onTestFinished(() => marked.remove());
+  await marked.write(allowingSecrets(plantedFiles("old")));
+  expect((await run("validate --strict", marked)).code).toBe(0);
+  expect((await run("render --fleet web --mask", marked)).out).not.toMatch(LEAK);
+
+  const settings = ["# myriarch:allow-secret", "a_token: x", "b_token: x # myriarch:allow-secret", "c_token: x"];
+  const spec = `\n  config:\n    exporters:\n      debug:${settings.map((it) => `\n        ${it}`).join("")}`;
+  await marked.write({ "more.yaml": object("Blueprint", "more", spec).replaceAll("\n", "\r\n") });
+  const { issues } = JSON.parse((await run("validate --format json", marked)).out) as { issues: Issue[] };
+  expect(issues.filter(({ severity }) => severity === "error")).toMatchObject([
+    { path: "spec.config.exporters.debug.c_token" },
+  ]);
 });
 
 test.each(["text", "json", "sarif", "gitlab", "github", "junit"])("a %s report has no secret", async (format) => {
@@ -66,19 +84,21 @@ test.each(["diff HEAD~1..", "diff HEAD~1.. --json", "render --fleet web --diff H
 );
 
 test.each(["", " --json", " --fallback --no-inventory"])(
-  "render%s masks secrets on a terminal, and prints them unchanged in a pipe",
+  "render%s masks secrets on a terminal, and prints them only with --no-mask",
   async (flags) => {
     const line = `render --fleet web${flags}`;
     for (const { out, err } of [await run(`${line} --mask`), await run(line, repository, true)]) {
       expect(out).toContain("key: [masked]");
       expect(out + err).not.toMatch(LEAK);
     }
-    for (const { code, out, err } of [await run(line), await run(`${line} --no-mask`, repository, true)]) {
+    const piped = await run(line);
+    expect(piped).toEqual({ code: 1, out: "", err: expect.stringContaining("exporters.debug.api.key") });
+    expect(piped.err).not.toMatch(LEAK);
+    for (const isTerminal of [false, true]) {
+      const { code, out } = await run(`${line} --no-mask`, repository, isTerminal);
       expect(code).toBe(0);
       expect(out).toMatch(LEAK);
       expect(out).not.toContain("[masked]");
-      expect(err).toContain("exporters.debug.api.key");
-      expect(err).not.toMatch(LEAK);
     }
   },
 );

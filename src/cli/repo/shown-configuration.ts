@@ -1,4 +1,4 @@
-/** Decides whether `myrctl render` masks a configuration. */
+/** Decides whether `myrctl render` masks a configuration, prints it exactly, or refuses. */
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { knownSecrets } from "../../domain/gitops/known-secrets.ts";
 import { certainSecretsOf } from "../../domain/secrets/detect.ts";
@@ -9,17 +9,18 @@ import { visible } from "../output/terminal.ts";
 export type MaskOption = { mask?: boolean };
 
 /**
- * By default, masks secrets only on a terminal. Other output may become a collector's configuration, so it stays
- * unchanged and gets a warning.
+ * By default, masks secrets on a terminal. Other output may be a log or become a collector's configuration, so the user
+ * must choose if it has a secret. Returns undefined after saying so.
  */
 export function shownConfigurations<T extends { text: string }>(
   configurations: readonly T[],
   objects: readonly GitObject[],
   { mask }: MaskOption,
   { io }: Context,
-): readonly T[] {
+): readonly T[] | undefined {
+  if (mask === false) return configurations;
   const known = knownSecrets(objects);
-  if (mask ?? io.isTerminal === true) {
+  if (mask === true || io.isTerminal === true) {
     const masked = configurations.map((it) => ({ ...it, text: maskYaml(it.text, known) }));
     if (masked.some(({ text }, at) => text !== configurations[at]?.text))
       io.err("note: secrets and header values are masked. Pass --no-mask for the exact configuration.");
@@ -29,7 +30,8 @@ export function shownConfigurations<T extends { text: string }>(
     .flatMap(({ text }) => valuesInYaml(text, known))
     .filter((value) => certainSecretsOf(value).length > 0 || (known.find?.(value.text).length ?? 0) > 0)
     .map(({ place }) => `  ${visible(place.path.trim().replaceAll(" ", "."))}`);
-  const warning = "warning: the output has secrets in plain text. Pass --mask if it goes to a log.";
-  if (places.length > 0) io.err([warning, ...new Set(places)].join("\n"));
-  return configurations;
+  if (places.length === 0) return configurations;
+  const advice = "Pass --mask to hide them, or --no-mask for the exact configuration.";
+  io.err(["myrctl: these settings have secrets in plain text:", ...new Set(places), advice].join("\n"));
+  return undefined;
 }

@@ -29,8 +29,8 @@ const json = async (...args: string[]): Promise<Json> =>
 const FLEET =
   "apiVersion: myriarch.dev/v1alpha1\nkind: Fleet\nmetadata: {name: a}\nspec:\n  selector: {}\n  blueprnt: base\n  blueprint: base\n";
 const VALID = FLEET.replace("  blueprnt: base\n", "");
-const PASSWORD =
-  "apiVersion: myriarch.dev/v1alpha1\nkind: Blueprint\nmetadata: {name: base}\nspec: {config: {a: {password: x}}}\n";
+const WITH_WARNING =
+  "apiVersion: myriarch.dev/v1alpha1\nkind: Blueprint\nmetadata: {name: base}\nspec: {config: {a: {b: x}}}\n";
 
 test("the quickstart's repository is valid: exit 0 [G41]", async () => {
   const { code, out, err } = await validate(EXAMPLE, "--strict");
@@ -88,7 +88,7 @@ test("--output writes the document to a file and the text to standard output", a
 
 test("warnings fail validation only with --strict [G50]", async () => {
   await write("f.yaml", VALID);
-  await write("b.yaml", PASSWORD);
+  await write("b.yaml", WITH_WARNING);
   expect((await validate(folder)).code).toBe(0);
   const strict = await validate(folder, "--strict");
   expect(strict.code).toBe(1);
@@ -99,8 +99,8 @@ test("an advisory warning is reported, but fails neither --strict nor its CI rep
   await write("f.yaml", `${VALID}  version: {target: "0.150.0"}\n`);
   await write(
     "b.yaml",
-    PASSWORD.replace(
-      "{a: {password: x}}",
+    WITH_WARNING.replace(
+      "{a: {b: x}}",
       "{receivers: {otlp: {}}, exporters: {debug: {}}, service: {pipelines: {logs: {receivers: [otlp], exporters: [debug]}}}}",
     ),
   );
@@ -212,7 +212,7 @@ describe("--git", () => {
   const leftovers = (): Promise<string[]> => readdir(folder);
 
   test("reads the remote's HEAD, a branch, a tag, a commit, a shortened commit; and leaves nothing behind", async () => {
-    const first = await repository.push("one", { "deploy/a.yaml": FLEET, "deploy/b.yaml": PASSWORD });
+    const first = await repository.push("one", { "deploy/a.yaml": FLEET, "deploy/b.yaml": WITH_WARNING });
     await repository.git("tag", "-a", "v1", "-m", "one");
     await repository.git("push", "-q", "origin", "v1", "HEAD:lb-auto-voc");
     const second = await repository.push("two", { "deploy/a.yaml": VALID });
@@ -229,7 +229,7 @@ describe("--git", () => {
   });
 
   test("shows the source line and the path in the repository, as a folder does", async () => {
-    await repository.push("one", { "fleets/a.yaml": FLEET, "b.yaml": PASSWORD });
+    await repository.push("one", { "fleets/a.yaml": FLEET, "b.yaml": WITH_WARNING });
     const { code, out } = await validate("--git", repository.bare);
     expect(code).toBe(1);
     expect(out).toContain("fleets/a.yaml\n\n  6:3  error unknown_field");

@@ -12,7 +12,7 @@ import { UsageError } from "../usage-error.ts";
 import { formatReport, VALIDATE_FORMATS, type ValidateFormat } from "../output/formats/formats.ts";
 import { isValid } from "../output/formats/report.ts";
 import { openCollector, type CollectorOptions } from "./run-collector.ts";
-import { runValidator, withValidator, readComponents, reportOf, type Running } from "./validation.ts";
+import { withValidator, readComponents, reportOf, type Running } from "./validation.ts";
 import { addRemoteOptions, readRevision, type RemoteOptions } from "./revision.ts";
 
 type Options = RemoteOptions &
@@ -49,9 +49,10 @@ Examples:
 
 const WARNINGS = Object.entries(ISSUE_CODES).flatMap(([code, { severity }]) => (severity === "warning" ? [code] : []));
 
+/** The code of an error is allowed, so that a pipeline survives when a warning becomes an error. */
 function warningsOf(lists: readonly string[]): string[] {
   const codes = lists.flatMap((list) => list.split(",")).map((code) => code.trim());
-  const unknown = codes.find((code) => code !== "all" && !WARNINGS.includes(code));
+  const unknown = codes.find((code) => code !== "all" && !Object.hasOwn(ISSUE_CODES, code));
   if (unknown !== undefined)
     throw new UsageError(`--fail-on: "${unknown}" is not a warning. Use all, or any of ${WARNINGS.join(", ")}`);
   return codes.includes("all") ? WARNINGS : codes;
@@ -100,7 +101,11 @@ async function runValidate(
   const collector = await openCollector(options, context, running.signal);
   const components = options.components === undefined ? undefined : await readComponents(options.components);
   const revision = await readRevision(folder, options, running.signal);
-  const verdict = await runValidator(revision, running, components);
+  const { validator, signal } = running;
+  const verdict = await validator.validate(revision.files, revision.limits, {
+    signal,
+    ...(components && { components }),
+  });
   if (revision.withoutGit !== undefined)
     context.io.err(`myrctl: submodules and .gitignore were not considered: ${revision.withoutGit}`);
   // An invalid revision may not render.

@@ -2,6 +2,7 @@
 import { readText } from "../../files/read.ts";
 import type { Validator } from "../../git/reader/run-validation.ts";
 import { parseComponentList, type ComponentList } from "../../domain/gitops/component-list.ts";
+import { tolerateSecrets } from "../../domain/gitops/tolerated-secrets.ts";
 import { isBlocking, type Verdict } from "../../domain/gitops/validate.ts";
 import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
@@ -47,13 +48,12 @@ function sentenceOf(error: unknown): string {
   return "syscall" in error ? error.message : (error.stack ?? error.message);
 }
 
-export function runValidator(
-  { files, limits }: ReadRevision,
-  { validator, signal }: Running,
-  components?: ComponentList,
-): Promise<Verdict> {
-  return validator.validate(files, limits, { signal, ...(components !== undefined && { components }) });
-}
+/**
+ * For commands that use a revision. A secret does not stop them: they mask it, and must still compare a revision with
+ * the one that removes its secret.
+ */
+export const runValidator = async ({ files, limits }: ReadRevision, { validator, signal }: Running): Promise<Verdict> =>
+  tolerateSecrets(await validator.validate(files, limits, { signal }), () => true);
 
 export const reportOf = (revision: ReadRevision, { issues, objects }: Verdict, strict = false): Report => ({
   revision,

@@ -80,7 +80,10 @@ export const ISSUE_CODES = {
     severity: "warning",
     todo: "Remove the section, or move its contents to a valid one. Keep it if your distribution supports it.",
   },
-  plaintext_secret: { severity: "warning", todo: "Refer to the secret as ${env:NAME} or ${file:/path}." },
+  plaintext_secret: {
+    severity: "error",
+    todo: "Refer to the secret as ${env:NAME} or ${file:/path}. For a false alarm, end the line with `# myriarch:allow-secret`.",
+  },
   ignored_object: {
     severity: "warning",
     todo: "Remove the pattern from .myriarchignore. To remove the object, delete the file.",
@@ -181,6 +184,4 @@ export type Issue = {
   hint?: string;
   /** Set if the issue violates an ownership rule, or is an error that a team has caused. An error then withholds only this team's changes. */
   team?: string;
-  /** This warning does not fail `--strict`, although others with its code do. */
-  advisory?: true;
 };

@@ -114,6 +114,7 @@ export function evaluateReadings(
     ...readings.flatMap((reading) => reading.issues),
     ...findDuplicates(sources),
     ...checkTogether(revision, samples, options),
+    ...checkSecrets(revision, bytesOf),
   ];
   return {
     issues: maskIssues(found.map(withLiteralBraces), tasks).toSorted(byPlace),
@@ -132,7 +133,6 @@ function checkTogether(revision: Revision, samples: readonly Sample[], options: 
     ...checkInventory(revision, inventoryParametersRead(revision)),
     ...checkTemplates(revision),
     ...checkPolicies(revision),
-    ...checkSecrets(revision),
     ...checkSections(revision),
     ...checkUpstream(revision, options),
     ...(options.secrets === undefined ? [] : checkSecretNames(revision, options.secrets)),

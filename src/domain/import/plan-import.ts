@@ -34,7 +34,6 @@ export type Source = SourcePart & {
   variables?: readonly string[];
 };
 export type ImportOptions = {
-  keepSecrets: boolean;
   /** Name of the blueprint for what similar sources share. Undefined keeps them separate. */
   base: string | undefined;
   /** The priority of the new fleets. */
@@ -69,7 +68,7 @@ export const IMPORT_LABEL = "imported";
 /** Throws ImportRefused. */
 export function planImport(sources: readonly Source[], options: ImportOptions): ImportPlan {
   refuseSameNames(sources);
-  const drafts = sources.map((source) => draftOf(source, options.keepSecrets));
+  const drafts = sources.map(draftOf);
   const base = areSimilar(drafts.map(({ expected }) => expected)) ? options.base : undefined;
   if (sources.some(({ name }) => name === base)) {
     throw new ImportRefused(
@@ -90,7 +89,7 @@ export function planImport(sources: readonly Source[], options: ImportOptions): 
   }
   for (const { source, syntax, places, lines } of drafts) {
     const { name, label } = source;
-    const ofSecrets = options.keepSecrets ? [] : places.map(({ variable }) => variable);
+    const ofSecrets = places.map(({ variable }) => variable);
     const variables = [...new Set([...ofSecrets, ...(source.variables ?? [])])];
     const blueprint = blueprintText(name, base, printConfig(syntax.root, syntax.document));
     files.push(
@@ -133,7 +132,7 @@ type Draft = {
   opamp: string[];
 };
 
-function draftOf(source: Source, keepSecrets: boolean): Draft {
+function draftOf(source: Source): Draft {
   const parts = [source, ...(source.overlays ?? [])];
   const label = parts.map((part) => part.label).join(" + ");
   const { data: whole, earlier, syntax, places: read } = readSource(parts, label);
@@ -143,10 +142,10 @@ function draftOf(source: Source, keepSecrets: boolean): Draft {
   if (secrets.length > 0) expandAliases(syntax);
   const scalars = scalarsOf(syntax.root);
   const places = secrets.flatMap(({ path, variables, replacement, asText, inexact }) => {
-    if (inexact !== undefined && !keepSecrets) throw refuseSecret(label, placeText(path), inexact, source.isMasked);
+    if (inexact !== undefined) throw refuseSecret(label, placeText(path), inexact, source.isMasked);
     const node = scalars.get(JSON.stringify(path));
     if (node === undefined) throw new ImportRefused(`${label}: quote the keys of ${placeText(path)}`);
-    if (!keepSecrets) setString(node, replacement);
+    setString(node, replacement);
     const place = lines.get(blueprintPath(path)) ?? {
       source: label,
       line: source.isMasked ? null : syntax.lineOf(node),
@@ -156,19 +155,17 @@ function draftOf(source: Source, keepSecrets: boolean): Draft {
       return { ...place, path: placeText(path), variable, ...(asText && { asText }), ...(isPart && { isPart }) };
     });
   });
-  if (!keepSecrets) {
-    // A comment can repeat a secret that a later file replaced, or that was left out.
-    const known = [
-      ...secrets,
-      ...[...earlier, ...(whole === data ? [] : [whole])].flatMap((config) => findSecrets(config, false)),
-    ];
-    changeComments(
-      syntax.document,
-      commentScrubber(parts.map(({ text }) => toStandardYaml(text)).join("\n---\n"), known),
-    );
-  }
+  // A comment can repeat a secret that a later file replaced, or that was left out.
+  const known = [
+    ...secrets,
+    ...[...earlier, ...(whole === data ? [] : [whole])].flatMap((config) => findSecrets(config, false)),
+  ];
+  changeComments(
+    syntax.document,
+    commentScrubber(parts.map(({ text }) => toStandardYaml(text)).join("\n---\n"), known),
+  );
   const texts = keepTypes(syntax);
-  if (!keepSecrets) for (const { path, replacement } of secrets) texts.set(JSON.stringify(path), replacement);
+  for (const { path, replacement } of secrets) texts.set(JSON.stringify(path), replacement);
   const expected = mapLeaves(data, (leaf, path) => texts.get(JSON.stringify(path)) ?? leaf) as Config;
   const additions = excludeOwnLogs(source, syntax, expected);
   respell(syntax);

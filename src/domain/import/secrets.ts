@@ -1,4 +1,6 @@
 /** Finds the secrets in a collector configuration, and the `${env:NAME}` reference that replaces each. */
+import { isMap } from "../agents/config-compare.ts";
+import { writtenPipelines } from "../collector/config.ts";
 import { certainSecretsOf, findInValue, findPrivateKeys, isDistinctive, valuesOf } from "../secrets/detect.ts";
 import { rootPlace } from "../secrets/place.ts";
 import {
@@ -12,6 +14,7 @@ import {
   type Span,
 } from "../secrets/spans.ts";
 import { looksGenerated } from "../secrets/names.ts";
+import { findLikelySecrets } from "../secrets/review.ts";
 import { findInComments } from "../secrets/yaml.ts";
 import { valueAt } from "../value-at.ts";
 import type { Config, Path } from "./collector-file.ts";
@@ -55,11 +58,16 @@ export function findSecrets(config: Config, isMasked: boolean): Secret[] {
     uses.get(variable)?.length === (isMasked && hasMarker(reference) ? 1 : defaults.get(reference)?.length);
   // An anchor can define a secret under an ordinary key.
   const known = new Set(values.flatMap(certainSecretsOf).filter((it) => it.length >= 8 && isDistinctive(it)));
+  const ids = new Set(
+    [...Object.values(config), writtenPipelines(config)].filter(isMap).flatMap((section) => Object.keys(section)),
+  );
   return values.flatMap(({ text, place, path }): Secret[] => {
     const spans: Span[] = findInValue(text, place).filter(isCertain);
     if (spans.length === 0 && known.has(text) && path[0] !== "service")
       spans.push({ start: 0, end: text.length, certainty: "certain" });
-    const cuts: Cut[] = [...(isMasked ? markersIn(text) : []), ...spans.map((span) => span.defaultOf ?? span)];
+    // A component's ID can look generated, and must stay where it is referred to.
+    if (!ids.has(text) && !(isMasked && hasMarker(text))) spans.push(...findLikelySecrets({ text, place }));
+    const cuts: Cut[] = [...(isMasked ? markersIn(text) : []), ...spans.map((span) => cutOf(text, span))];
     const variables: string[] = [];
     const referTo = (variable = freeVariable(`${path[1] ?? ""}_${place.name}`)): string => {
       variables.push(variable);
@@ -85,6 +93,18 @@ export function findSecrets(config: Config, isMasked: boolean): Secret[] {
       isHidden ? passesValueOn(path) : typeof valueAt(config, path) === "string" && !readsAsText(text);
     return [isWhole && mayChangeType() ? { ...secret, replacement: replaced + AS_TEXT, asText: true } : secret];
   });
+}
+
+/** A secret in a default takes the whole default with it. Dollar signs before a cut would escape the new reference. */
+function cutOf(text: string, span: Span): Cut {
+  if (span.defaultOf !== undefined || isCertain(span)) return span.defaultOf ?? span;
+  for (const { 0: reference, 1: variable = "", index } of text.matchAll(WITH_DEFAULT)) {
+    const end = index + reference.length;
+    if (index < span.start && span.end < end) return { start: index, end, variable };
+  }
+  let { start } = span;
+  while (text[start - 1] === "$") start--;
+  return { start, end: span.end };
 }
 
 const hasMarker = (text: string): boolean => MARKERS.some((marker) => text.includes(marker));
@@ -119,6 +139,15 @@ const generatedWordsIn = (text: string, { start, end }: Range): Range[] =>
     .map((word) => shifted(word, start))
     .filter((word) => looksGenerated(text.slice(word.start, word.end)));
 
+/** Links to source code have commit hashes. */
+const SOURCE_LINK = /\/(?:blob|tree|commit)\/[\da-f]{40}\b/g;
+
+const likelySecretsIn = (comment: string): Range[] =>
+  spansOf(comment, /^.+/dgm, "possible").flatMap(({ start, end }) => {
+    const text = comment.slice(start, end).replaceAll(SOURCE_LINK, ({ length }) => " ".repeat(length));
+    return findLikelySecrets({ text, place: rootPlace() }).map((span) => shifted(span, start));
+  });
+
 /** Returns a function that removes secrets from a comment of the file `yaml`. It gets the comment without its `#` marks. */
 export function commentScrubber(yaml: string, secrets: readonly Secret[]): (comment: string) => string {
   const commentedOut = findInComments(yaml)
@@ -131,6 +160,7 @@ export function commentScrubber(yaml: string, secrets: readonly Secret[]): (comm
     const found = findInComments(marked)
       .concat(findPrivateKeys(marked))
       .flatMap((span) => (isCertain(span) ? span : generatedWordsIn(marked, span)));
-    return replaceRanges(marked, [...found, ...findKnown(marked)], () => "REMOVED").replaceAll(/(?<=^|\n)#/g, "");
+    const ranges = [...found, ...findKnown(marked), ...likelySecretsIn(marked)];
+    return replaceRanges(marked, ranges, () => "REMOVED").replaceAll(/(?<=^|\n)#/g, "");
   };
 }

@@ -2,10 +2,12 @@ import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { valuesOf } from "./detect.ts";
 import { rootPlace } from "./place.ts";
-import { needsReview } from "./review.ts";
+import { findLikelySecrets } from "./review.ts";
 
 const listed = (settings: string): number =>
-  [...valuesOf({ exporters: { x: parse(settings) as unknown } }, rootPlace())].filter(needsReview).length;
+  [...valuesOf({ exporters: { x: parse(settings) as unknown } }, rootPlace())].filter(
+    (value) => findLikelySecrets(value).length > 0,
+  ).length;
 
 test.each([
   "attributes: [{key: backend.token, value: onlyLetters}]",
@@ -22,7 +24,7 @@ test.each([
   "endpoint: https://a.test/ingest/9f86d081884c7d659a2feaa0c55ad015",
   "endpoint: https://a.test/?key=a1b2c3d4e5f6",
   "pass: swordfish",
-])("the setting %s is listed for review", (settings) => {
+])("the setting %s is likely a secret", (settings) => {
   expect(listed(settings)).toBe(1);
 });
 
@@ -39,6 +41,6 @@ test.each([
   "{max_tokens: 100, token_refresh: 1h30m0s, bearer_token_file: /run/token, access_token_passthrough: true}",
   "metrics: [ApproximateNumberOfMessagesNotVisible, container_cpu_cfs_throttled_periods_total]",
   `ca_pem: "-----BEGIN CERTIFICATE-----\\nMIIB9f86d081884c7d659a2feaa0\\n-----END CERTIFICATE-----"`,
-])("the setting %s is not listed for review", (settings) => {
+])("the setting %s has no likely secret apart from a certain one", (settings) => {
   expect(listed(settings)).toBe(0);
 });

@@ -1,8 +1,8 @@
-/** Finds the values that are too uncertain to replace, and too suspicious to commit without a review. */
+/** Finds the values that are too uncertain to fail a validation, and too suspicious for an import to write. */
 import { findInAssignments, isPlaceholder, SCHEME } from "./attributes.ts";
 import { findInValue, type Value } from "./detect.ts";
 import { certaintyOfName, describesSecret, looksGenerated } from "./names.ts";
-import { isCertain, spansOf, type Range } from "./spans.ts";
+import { isCertain, spansOf, type Range, type Span } from "./spans.ts";
 
 /** A reference of an old collector, of receiver_creator or of a log operator, or a group of a regular expression. */
 const IS_COMPUTED = /^(?:\$[A-Z_][A-Z\d_]*|`[^`]+`|EXPR\(.*\)|\$+\{?\d\}?)$/;
@@ -15,19 +15,26 @@ const HOST_OR_ID = /(?::\/\/|@)[\w.-]+|[\w-]{1,63}(?:\.[\w-]{1,63}){1,8}:\d+|\b(
 const IDENTIFIER =
   /(?:^|[_.-])(?:ids?|uid|uuid|guid|arn|sha\d*|hash|digest|checksum|fingerprint|thumbprint|commit|revision|version|image|include|exclude)$/i;
 
-/** Certain secrets do not count, because they are replaced or listed already. */
-export function needsReview(value: Value): boolean {
+/** The likely secrets of a value, apart from its certain ones. */
+export function findLikelySecrets(value: Value): Span[] {
   const { text, place } = value;
   const spans = findInValue(text, place);
-  if (spans.some(isCertain)) return false;
-  const parts = spans.map(({ start, end }) => text.slice(start, end).replace(SCHEME, "").trim());
-  const suspects = parts.filter((part) => !isPlaceholder(part) && !IS_COMPUTED.test(part) && !part.startsWith("-----"));
-  if (findInAssignments(text).some(({ start, end }) => suspects.includes(text.slice(start, end).replace(SCHEME, ""))))
-    return true;
-  if (suspects.some((part) => (isNamedSecret(value) ? mayBePassword(part, value) : mayBeToken(part, value))))
-    return true;
-  return findGeneratedWords(value).length > 0;
+  const assignments = findInAssignments(text);
+  const named = spans.flatMap((span): Span[] => {
+    const start = span.start + (SCHEME.exec(text.slice(span.start, span.end))?.[0].length ?? 0);
+    const part = text.slice(start, span.end).trim();
+    if (isCertain(span) || isPlaceholder(part) || IS_COMPUTED.test(part) || part.startsWith("-----")) return [];
+    const isAssigned = assignments.some((it) => it.start === span.start && it.end === span.end);
+    const isLikely = isAssigned || (isNamedSecret(value) ? mayBePassword(part, value) : mayBeToken(part, value));
+    return isLikely ? [{ ...span, start }] : [];
+  });
+  const words = findGeneratedWords(value).map((word): Span => ({ ...word, certainty: "possible" }));
+  const certain = spans.filter(isCertain);
+  return [...outside(named, certain), ...outside(words, [...certain, ...named])];
 }
+
+const outside = (spans: readonly Span[], others: readonly Range[]): Span[] =>
+  spans.filter(({ start, end }) => !others.some((it) => it.start < end && start < it.end));
 
 const isNamedSecret = ({ place }: Value): boolean =>
   place.certainty === "certain" || (place.certainty !== undefined && certaintyOfName(place.name) !== undefined);

@@ -5,6 +5,8 @@ import { BRAND } from "../brand.ts";
 import { RAW_REPORTS_SINCE } from "../import/inexact.ts";
 import { ImportRefused } from "../import/refused.ts";
 import { listText } from "../plural.ts";
+import { certainSecretsOf, valuesOf } from "../secrets/detect.ts";
+import { rootPlace } from "../secrets/place.ts";
 import { valueAt } from "../value-at.ts";
 import { RESOURCE, type SnippetBase, type SnippetTarget } from "./snippet-base.ts";
 import { applySteps, type SnippetStep } from "./snippet-steps.ts";
@@ -97,6 +99,15 @@ const literalVariables = (base: SnippetBase | undefined): string[] =>
     const [name, value] = [valueAt(variable, ["name"]), valueAt(variable, ["value"]) ?? ""];
     return typeof name === "string" && value !== "" ? [name] : [];
   });
+
+/** The variables whose values are recognized as secrets. */
+export const secretVariables = (base: SnippetBase | undefined): string[] => [
+  ...new Set(
+    [...valuesOf({ env: base?.env ?? [] }, rootPlace())]
+      .filter((value) => certainSecretsOf(value).length > 0)
+      .map(({ place }) => place.name),
+  ),
+];
 
 /** The user's files can contain an earlier snippet, whose settings stay unless the new one overrides them. */
 const isAlreadyRaw = (base: SnippetBase | undefined): boolean =>

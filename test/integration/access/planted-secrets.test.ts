@@ -3,7 +3,7 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { myrctl } from "../../support/myrctl.ts";
-import { BROKEN_FILES, LEAK, plantedFiles } from "../../support/planted-secrets.ts";
+import { allowingSecrets, BROKEN_FILES, LEAK, plantedFiles } from "../../support/planted-secrets.ts";
 import { CONFIG, object } from "../../support/worlds/git-repository.ts";
 import { prepareInstallation, type SmallInstallation } from "../../support/worlds/small-installation.ts";
 
@@ -46,9 +46,14 @@ const GATED = "{waves: [{name: all, upTo: 100%, approval: required}]}";
 async function rollOut(): Promise<void> {
   await expect.poll(() => get("/agents?kind=collector"), PATIENCE).toMatchObject({ items: [{ connected: true }] });
   uid = (await get<{ items: [{ uid: string }] }>("/agents?kind=collector")).items[0].uid;
-  await push(withPolicy(plantedFiles("old"), "{waves: [], healthWait: 1s, dataFlow: {window: 3s, maxWait: 1m}}"));
+  await push(
+    withPolicy(
+      allowingSecrets(plantedFiles("old")),
+      "{waves: [], healthWait: 1s, dataFlow: {window: 3s, maxWait: 1m}}",
+    ),
+  );
   await expect.poll(() => get("/rollouts/web/0"), PATIENCE).toMatchObject({ counts: { succeeded: 1 } });
-  await push(withPolicy(plantedFiles("new"), GATED));
+  await push(withPolicy(allowingSecrets(plantedFiles("new")), GATED));
   await expect.poll(() => get("/rollouts/web/1"), PATIENCE).toMatchObject({ state: "waiting_approval" });
   await expect.poll(() => get("/rollouts/web/1/changes"), PATIENCE).toMatchObject({ configuration: { hosts: 1 } });
 }
@@ -97,7 +102,7 @@ test("no route, command or log shows a secret from Git", async () => {
   expect(await get(`/fleets/web/render?agent=${uid}&against=runs`)).toMatchObject(changed);
   expect(await get("/rollouts/web/1/changes")).toMatchObject({ configuration: { groups: [changed] } });
 
-  await write(plantedFiles("planned"));
+  await write(allowingSecrets(plantedFiles("planned")));
   const plan = await myrctl(
     ["plan", "--format", "markdown", "--folder", site.repository.work, "--collector", "false"],
     site.env,

@@ -127,7 +127,7 @@ it.each([
   [["import", "--group", "000000000000", "--dry-run"], 1],
   [["import", "--group", "web"], 2],
   [["import", "--group", "000000000000", "--agent", "web-1"], 2],
-  [["import", "--group", "000000000000", "--keep-secrets"], 2],
+  [["import", "--group", "000000000000", "--merge"], 2],
   [["watch", "report", "--group", "000000000000"], 2],
   [["watch", "report", "--upgrade-to", "latest"], 2],
 ])("refuses %j with exit code %i", async (argv, code) =>

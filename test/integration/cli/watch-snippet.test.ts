@@ -68,6 +68,15 @@ it("--out replaces an earlier snippet, but no other file", async () => {
   expect([(await run(again, CONFIG)).code, await readFile(join(folder, "again.yaml"), "utf8")]).toEqual([2, CONFIG]);
 });
 
+const WITH_SECRET = "extraEnvs: [{name: DD_API_KEY, value: planted-1}]";
+
+it("a secret in a variable goes only to --out", async () => {
+  const { code, out, err } = await run("--for helm --config - --out FOLDER/secret.yaml -o json", WITH_SECRET);
+  expect(code).toBe(0);
+  expect(out + err).not.toContain("planted-1");
+  expect(await readFile(join(folder, "secret.yaml"), "utf8")).toContain("planted-1");
+});
+
 it("with -o json, the token is only on standard output", async () => {
   const { out, err } = await run("--for helm --config - -o json", "mode: daemonset");
   const { token, secret } = JSON.parse(out) as { token: string; secret: string };
@@ -87,6 +96,7 @@ it.each([
   ["--config FOLDER/missing", "", "ENOENT"],
   ["--for helm", "", "--config"],
   ["--for operator", "", "--config"],
+  ["--for helm --config -", WITH_SECRET, "DD_API_KEY"],
   ["--for helm --config -", "", "empty"],
   ["--for operator --config -", CONFIG, "OpenTelemetryCollector"],
   ["--collector FOLDER/missing", "", "ENOENT"],

@@ -13,7 +13,8 @@ import {
 } from "../../../src/activities/gitops/gitops.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { assignAgents } from "../../../src/domain/fleet/assign.ts";
-import { isBlocking, validateRevision } from "../../../src/domain/gitops/validate.ts";
+import { tolerateSecrets } from "../../../src/domain/gitops/tolerated-secrets.ts";
+import { isBlocking, validateRevision, type Verdict } from "../../../src/domain/gitops/validate.ts";
 import { listAudit } from "../../../src/store/auth/audit-read.ts";
 import { noteDelivery, readGitopsState, readIssues, readSnapshot } from "../../../src/store/gitops/gitops.ts";
 import { listIssues } from "../../../src/store/gitops/gitops-issues.ts";
@@ -45,7 +46,7 @@ beforeEach(async () => {
 });
 afterEach(() => repository.remove());
 
-const activitiesFor = (kind: "file" | "nowhere"): GitopsActivities =>
+const activitiesFor = (kind: "file" | "nowhere", adjust = (verdict: Verdict): Verdict => verdict): GitopsActivities =>
   createGitopsActivities({
     pool: database.pool,
     remote: createGitRemote({
@@ -56,7 +57,7 @@ const activitiesFor = (kind: "file" | "nowhere"): GitopsActivities =>
       cloneDir: join(repository.folder, "clones"),
     }),
     limits: DEFAULT_LIMITS,
-    validate: async (files, limits) => validateRevision(files, limits),
+    validate: async (files, limits) => adjust(validateRevision(files, limits)),
     now: () => new Date(),
     log: { info: () => undefined, warn: () => undefined },
   });
@@ -373,4 +374,63 @@ test("a 64-bit integer keeps its digits from Git through the database to the ren
   await sync();
   const { objects = [] } = (await readSnapshot(database.pool)) ?? {};
   expect(renderedBy(objects)).toContain("sampling_initial: 9223372036854775807\n");
+});
+
+const withSetting = (setting: string, comment = "", name = "base"): Record<string, string> => ({
+  ...FILES,
+  [`blueprints/${name}.yaml`]: object(
+    "Blueprint",
+    name,
+    `{config: ${CONFIG.replace("{debug: {}}", `{debug: {${setting}}}`)}}${comment}`,
+  ),
+});
+const severitiesOf = async (commit: string): Promise<string[]> =>
+  (await readIssues(database.pool, commit)).filter(({ code }) => code === "plaintext_secret").map((it) => it.severity);
+
+/** Applies a secret as a release did for which it was a warning. */
+async function applyOldSecret(setting: string): Promise<void> {
+  await repository.push("Old secret", withSetting(setting));
+  const current = activities;
+  activities = activitiesFor("file", (verdict) => tolerateSecrets(verdict, () => true));
+  expect(await sync()).toMatchObject({ applied: true });
+  activities = current;
+}
+
+test("a new secret is refused, unless it is marked", async () => {
+  const commit = await repository.push("Secret", withSetting("headers: {X-Honeycomb-Team: first-1}"));
+  expect([await sync(), await severitiesOf(commit)]).toEqual(["rejected", ["error"]]);
+  await repository.push("Mark it", withSetting("headers: {X-Honeycomb-Team: first-1}", " # myriarch:allow-secret"));
+  expect(await sync()).toMatchObject({ applied: true });
+});
+
+test("an applied secret blocks neither its own commit nor a fix, and admits no other secret", async () => {
+  await applyOldSecret("endpoint: 'https://ana:second-1@a.test'");
+  expect(await run(activities.validateRevision, await fetch(true))).toMatchObject({ valid: true });
+  const moved = "logs_endpoint: 'https://ana:second-1@b.test'";
+  const fix = await repository.push("Fix", withSetting(moved));
+  expect(await sync()).toMatchObject({ applied: true, changed: 1 });
+  expect(await severitiesOf(fix)).toEqual(["warning"]);
+
+  await repository.push("Add one", withSetting(moved.replace("b.test", "b.test/?api_key=second-2")));
+  expect(await sync()).toBe("rejected");
+  const copy = await repository.push("Copy it", { ...withSetting(moved, "", "copy"), ...withSetting(moved) });
+  expect([await sync(), await severitiesOf(copy)]).toEqual(["rejected", ["warning", "error"]]);
+  expect((await readSnapshot(database.pool))?.commit).toBe(fix);
+});
+
+test.each([
+  ["was removed before the upgrade", "third-1", "delete from replaced_secrets"],
+  ["is in no retained snapshot", "third-2", "delete from snapshots where subject = 'Old secret'"],
+])("a revert is applied although its secret %s", async (_, secret, forget) => {
+  await applyOldSecret(`password: ${secret}`);
+  await repository.push("Move it", withSetting("password: '${env:PASSWORD}'"));
+  expect(await sync()).toMatchObject({ applied: true });
+  await database.pool.query(forget);
+  // More snapshots than one page holds.
+  await database.pool.query(
+    `insert into snapshots (commit, generation, applied_at, author, subject, objects)
+     select 'later-' || n, 100 + n, now(), '', '', '[]' from generate_series(1, 45) n`,
+  );
+  await repository.push("Revert", withSetting(`password: ${secret}`));
+  expect(await sync()).toMatchObject({ applied: true, changed: 1 });
 });

@@ -15,7 +15,7 @@ const blueprint = (secret: string, more = ""): string =>
   object(
     "Blueprint",
     "base",
-    `{parameters: {password: {type: string, default: ${secret}-parameter}}, config: {receivers: {otlp: {}}, exporters: {otlp: {endpoint: "b:4317", authority: "{{ parameters.password }}", headers: {authorization: ${secret}}, ${more}}}, service: {pipelines: {logs: {receivers: [otlp], exporters: [otlp]}}}}}`,
+    `{parameters: {password: {type: string, default: ${secret}-parameter}}, config: {receivers: {otlp: {}}, exporters: {otlp: {endpoint: "b:4317", authority: "{{ parameters.password }}", headers: {authorization: ${secret}}, ${more}}}, service: {pipelines: {logs: {receivers: [otlp], exporters: [otlp]}}}}} # myriarch:allow-secret`,
   );
 const STRICT = {
   "base.yaml": blueprint("planted-old"),

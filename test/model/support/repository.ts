@@ -3,6 +3,7 @@ import { parse } from "yaml";
 import { mayCount } from "../../../src/domain/collector/counting.ts";
 import type { GitObject } from "../../../src/domain/gitops/kinds.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
+import { tolerateSecrets } from "../../../src/domain/gitops/tolerated-secrets.ts";
 import { applicable, validateRevision } from "../../../src/domain/gitops/validate.ts";
 
 /** Releases that have a verified archive. Hosts are installed with the first. */
@@ -171,7 +172,8 @@ function validate({ fleets, inventory }: Git): GitObject[] {
   const entries = Object.entries(inventory).map(([host, site]) => ({ host, labels: { site } }));
   if (entries.length > 0) files.push(file("inventory/hosts.yaml", "Inventory", "hosts", { entries }));
   const verdict = validateRevision(files, DEFAULT_LIMITS);
-  const objects = applicable(verdict);
+  // Some scenarios check that a secret in Git is not shown.
+  const objects = applicable(tolerateSecrets(verdict, () => true));
   if (objects === undefined) throw new Error(`the commit is invalid: ${JSON.stringify(verdict.issues)}`);
   return objects.map((it) => {
     const team = it.kind === "Fleet" ? fleets.find(({ fleet }) => fleet === it.name)?.team : undefined;

@@ -6,12 +6,20 @@ import { answered, type Api } from "../../../client/client.ts";
 import { WATCH_EXTENSION } from "../../../domain/fleet/components.ts";
 import { ImportRefused } from "../../../domain/import/refused.ts";
 import type { Input } from "../../../domain/import/yaml/parse-input.ts";
+import { listText } from "../../../domain/plural.ts";
+import { maskEveryValue } from "../../../domain/secrets/yaml.ts";
 import { readSnippetBase, SNIPPET_TARGETS, type SnippetTarget } from "../../../domain/watch/snippet-base.ts";
 import { supportOfVersion, type Support } from "../../../domain/watch/snippet-support.ts";
-import { watchSnippet, type SnippetRequest, type WatchSnippet } from "../../../domain/watch/snippet.ts";
+import {
+  secretVariables,
+  watchSnippet,
+  type SnippetRequest,
+  type WatchSnippet,
+} from "../../../domain/watch/snippet.ts";
 import { readSecretText, readText } from "../../../files/read.ts";
 import { collect, type Context, type Globals } from "../../command.ts";
 import { findConnection } from "../../connection.ts";
+import { visible } from "../../output/terminal.ts";
 import { UsageError } from "../../usage-error.ts";
 import { readLabel } from "../access/tokens.ts";
 import { askCollector } from "./ask-collector.ts";
@@ -79,6 +87,11 @@ async function printSnippet(context: Context, options: Options, globals: Globals
       `--for ${options.for} requires --config, so that the snippet keeps your variables and extensions. See the examples in --help.`,
     );
   const base = readSnippetBase(options.for, await readFiles(options.config ?? [], context));
+  const secrets = secretVariables(base);
+  if (secrets.length > 0 && options.out === undefined)
+    throw new UsageError(
+      `the snippet would print the secrets in ${visible(listText(secrets))}. Move them to a Secret with valueFrom, or pass --out FILE.`,
+    );
   const given = await readGivenToken(options);
   const labels = Object.fromEntries((options.label ?? []).map(readLabel));
   const collector = await supportOf(options, context);
@@ -99,8 +112,9 @@ async function printSnippet(context: Context, options: Options, globals: Globals
     given ?? (await answered(api.POST("/api/v1/tokens/enrollment", { body: { name, labels, watchOnly: true } })));
   const snippet = watchSnippet(request, token);
   if (options.out !== undefined) await save(options.out, snippet.content, id === undefined ? undefined : name);
+  const content = secrets.length === 0 ? snippet.content : maskEveryValue(snippet.content);
   context.showFile(
-    { for: options.for, ...snippet, token, ...(id !== undefined && { tokenId: id, tokenName: name }) },
+    { for: options.for, ...snippet, content, token, ...(id !== undefined && { tokenId: id, tokenName: name }) },
     () => {
       if (id !== undefined) context.io.err(`Created watch-only token ${name} (${id}). It cannot be shown again.`);
       context.io.err(stepsText(snippet, hintsOf(options, snippet), context.self));

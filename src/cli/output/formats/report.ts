@@ -18,7 +18,7 @@ export type Report = {
 };
 
 export const isFailing = (issue: Issue, { strict, failOn = [] }: Report): boolean =>
-  isBlocking(issue) || failOn.includes(issue.code) || (strict && !isAdvisory(issue.code) && issue.advisory !== true);
+  isBlocking(issue) || failOn.includes(issue.code) || (strict && !isAdvisory(issue.code));
 
 export const isValid = (report: Report): boolean => !report.issues.some((issue) => isFailing(issue, report));
 

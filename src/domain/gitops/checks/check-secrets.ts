@@ -1,51 +1,37 @@
-/** Finds plain-text secrets in Git. This is a warning, because only the author can be sure. */
+/** Reports plain-text secrets in Git, unless a comment marks one as a false alarm. */
+import { decodeText } from "../../text/decode.ts";
 import type { Issue } from "../issue-codes.ts";
+import { knownSecrets } from "../known-secrets.ts";
+import { literalSecretsOf, type LiteralSecret } from "../literal-secrets.ts";
 import type { Located } from "../parse/read-objects.ts";
 import { report, type Revision } from "../revision.ts";
-import { knownSecrets } from "../known-secrets.ts";
-import { certainSecretsOf, valuesOf, type Value, type ValuePath } from "../../secrets/detect.ts";
-import { specPlace } from "../../secrets/place.ts";
-import { valueAt } from "../../value-at.ts";
 
-/** The parts of a spec that reach collectors, and those that reach an executor. */
-const FOR_COLLECTORS = /^spec\.(?:config|parameters|fragments\.\d+\.config|entries\.\d+\.parameters)\./;
-const FOR_EXECUTORS = /^spec\.(?:update\.params|awx\.extraVars)\./;
+/** A comment instead of a field, so that earlier releases accept a marked file. */
+const MARKED = /(?:^|\s)#.*\bmyriarch:allow-secret\b/;
 
-export function checkSecrets(revision: Revision): Issue[] {
-  const root = specPlace(knownSecrets(revision.objects));
-  return revision.located.flatMap((located) =>
-    [...valuesOf(searchedPart(located), root, ["spec"])].flatMap((value) => checkValue(located, value)),
+export function checkSecrets(revision: Revision, bytesOf: (file: string) => Uint8Array): Issue[] {
+  const flows = knownSecrets(revision.objects);
+  const issues = revision.located.flatMap((located) =>
+    literalSecretsOf(located.object, flows).map((found) => issueOf(located, found)),
   );
+  return [...Map.groupBy(issues, ({ file }) => file)].flatMap(([file, ofFile]) => {
+    const lines = decodeText(bytesOf(file)).split("\n");
+    return ofFile.filter(({ line }) => !isMarked(lines, line));
+  });
 }
 
-/** Most of a large inventory is host names and labels. */
-const searchedPart = ({ object }: Located): unknown =>
-  object.kind === "Inventory"
-    ? { entries: object.spec.entries.map(({ parameters }) => ({ parameters })) }
-    : object.spec;
+/** A value that continues on the next line leaves no room for a comment, so one on a line of its own above counts too. */
+function isMarked(lines: readonly string[], line: number): boolean {
+  const [above, own] = [lines[line - 2] ?? "", lines[line - 1] ?? ""];
+  return MARKED.test(own) || (above.trimStart().startsWith("#") && MARKED.test(above));
+}
 
-function checkValue(located: Located, value: Value & { path: ValuePath }): Issue[] {
-  const { text, place, path } = value;
-  const forCollectors = FOR_COLLECTORS.test(path.join("."));
-  if (!forCollectors && !FOR_EXECUTORS.test(path.join("."))) return [];
-  const [secret] = certainSecretsOf(value);
-  if (secret === undefined) return [];
-  const hint = forCollectors
+function issueOf(located: Located, { text, place, path, secrets, isForCollectors }: LiteralSecret): Issue {
+  const hint = isForCollectors
     ? "use ${env:NAME} or ${file:/path}; the collector resolves it on the host"
     : "store the secret in the executor's own system; Git should only refer to secrets";
-  const isWhole = place.certainty === "certain" || secret === text;
+  const isWhole = place.certainty === "certain" || secrets[0] === text;
   const message = `${place.name} ${isWhole ? "looks like" : "contains"} a secret in plain text`;
   const at = typeof path.at(-1) === "number" ? "value" : "key";
-  const issue = report(located, { code: "plaintext_secret", path: [...path], at, message, hint });
-  return [failsStrict(located, path) ? issue : { ...issue, advisory: true }];
-}
-
-const STRICT_KEY =
-  /(?:^|[_-])(?:password|passwd|passphrase|secret|token|authorization|(?:api|private|access)[_-]?key)$/i;
-
-/** Only what release 0.2.0 reported fails `--strict`, so that a better detector breaks no pipeline. Do not extend this. */
-function failsStrict({ object }: Located, path: ValuePath): boolean {
-  const value = valueAt(object, path);
-  if (typeof value !== "string" || (object.kind === "Blueprint" && path[1] === "parameters")) return false;
-  return STRICT_KEY.test(String(path.at(-1)).replace(/(?<=[a-z0-9])(?=[A-Z])/g, "_")) && !/\$\{|\{[{%]/.test(value);
+  return report(located, { code: "plaintext_secret", path: [...path], at, message, hint });
 }
