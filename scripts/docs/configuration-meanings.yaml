@@ -104,6 +104,7 @@ myriarchd:
   temporal.serverName: "Name in Temporal's certificate, if it differs from the host of `temporal.address`"
   temporal.apiKeyFile: "File with the API key for Temporal"
   temporal.apiKeyEnv: "Environment variable with the API key for Temporal"
+  temporal.directControls: "Which [signals and updates](../guides/automation.md#signals-and-updates) take effect: `stop` (pause, abort and rollback) or `all`. By default `all` with an API key or a client certificate, and otherwise `stop`"
   temporal.retention: "How long closed workflow histories are kept. The namespace's retention is raised to this. Only standalone mode's own Temporal is also lowered, to 1h at the least"
   temporal.uiUrl: "Base URL for links to the Temporal UI"
   temporal.uiUpstream: "A Temporal UI with the public path `/temporal`, which the server then serves there, read-only and only to admins. Set `uiUrl` to that address too"

@@ -21,6 +21,7 @@ import { createReleaseIndex } from "../activities/artifact/release-index.ts";
 import { createReplicationActivities } from "../activities/replication/replication.ts";
 import { createRetentionActivities } from "../activities/artifact/retention.ts";
 import { PARK_AFTER_MS } from "../activities/rollout/parked-waves.ts";
+import type { RolloutDeps } from "../activities/rollout/rollout-deps.ts";
 import { createRolloutActivities } from "../activities/rollout/rollouts.ts";
 import { readEffective } from "../api/opamp/effective-config/effective-config.ts";
 import { createConfigCipher } from "../api/opamp/effective-config/encryption.ts";
@@ -70,7 +71,7 @@ export async function createActivities(
   const validator = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const executing = executors(settings.executors.secrets, { pool, listener, log });
   const checks = { executors: executing.executorCheck, queryProvider: queryProviderOf(analysis.providers) };
-  const engine = { minCopies, publicUrl, ownership, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
+  const engine = { ...engineOf(settings), ...checks, ...decrypting(shared) };
   const sender = createSender({ publicUrl, secretOf, now });
   return {
     activities: {
@@ -92,7 +93,7 @@ export async function createActivities(
       ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
       ...createHistoryActivities({ pool, now, log, settings: settings.database }),
       ...executing.activities,
-      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...checks, ...decrypting(shared) }),
+      ...createRolloutActivities({ pool, listener, client, now, log, ...engine }),
     },
     close: async () => {
       await Promise.all([
@@ -134,3 +135,12 @@ function telling(settings: ServerSettings, { sender, ...it }: Pick<Shared, "pool
     ...createNoticeActivities({ ...it, now, readCertificate, addresses, configured: expiringIn(settings, now) }),
   };
 }
+
+const engineOf = ({ artifacts, server, ownership, temporal }: ServerSettings): Partial<RolloutDeps> => ({
+  minCopies: artifacts.minCopies,
+  publicUrl: server.publicUrl,
+  ownership,
+  directControls: temporal.directControls,
+  parkAfterMs: PARK_AFTER_MS,
+  fetchesRollbackArchives: true,
+});

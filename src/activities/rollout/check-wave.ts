@@ -1,5 +1,6 @@
 /** One check of a wave: is it over, must a decision be carried out, or can offers be opened? */
 import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
+import { isWaveOpened } from "../../domain/rollout/decide.ts";
 import { blockersOf } from "../../domain/rollout/blockers.ts";
 import { reportEveryMs } from "../../domain/data-flow/gate/flow-policy.ts";
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
@@ -99,6 +100,7 @@ async function checkWave(pool: Pool, input: Check, now: Date): Promise<Look> {
   if (await isEnding(pool, row, direction)) return over("ending", counts.phases);
   if (holdsText(row.holds) !== input.holds) return over("holds", counts.phases);
   const decided = await readDecision(pool, row, k, counts, now);
+  if (!isWaveOpened(row, decided.wave)) return over("ending", counts.phases);
   const { decision } = decided;
   // A superseded wave only drains. Its gates change no hold, so acting on them would repeat without a pause.
   if (row.ending === "supersede" && decided.wave !== undefined) return { counts: counts.phases, nextMs: null };

@@ -1,5 +1,5 @@
 /** Activities that apply a control with the same transaction as the API, and return the updated rollout. */
-import { isStop } from "../../domain/rollout/control-order.ts";
+import { isStop, whyNotDirect } from "../../domain/rollout/control-order.ts";
 import { mayTakeEffect } from "../../domain/rollout/trace-signals.ts";
 import {
   applyMessage,
@@ -20,7 +20,7 @@ type FromRun = Pick<Message, "originalRun">;
 const SENT_BEFORE_RESET = "the request was sent before the workflow was reset; send a new one if you still want it";
 
 export function createControlActivities(deps: RolloutDeps) {
-  const { pool, client, now, log } = deps;
+  const { pool, client, now, log, directControls = "stop" } = deps;
   const findOrigin = createOriginFinder(client);
   const applyOnce = async ({ originalRun, ...sent }: SentControl & FromRun): Promise<Applied> => {
     const identified = await identify(pool, sent);
@@ -34,8 +34,9 @@ export function createControlActivities(deps: RolloutDeps) {
       const answered = await recallRequest(pool, call, sent.request);
       if (answered !== undefined) return answered;
     }
-    const allowed = mayTakeEffect(call.control, arrival);
-    return applyMessage(pool, allowed ? call : { ...call, unreadable: SENT_BEFORE_RESET }, now());
+    const unauthorized = call.via === "api" ? undefined : whyNotDirect(call.control, directControls);
+    const refusal = unauthorized ?? (mayTakeEffect(call.control, arrival) ? undefined : SENT_BEFORE_RESET);
+    return applyMessage(pool, refusal === undefined ? call : { ...call, unreadable: refusal }, now());
   };
   return {
     /**

@@ -9,6 +9,7 @@ import type { RolloutView } from "../../store/rollout/rollout-state.ts";
 import type { QueryProvider } from "../analysis/query-provider.ts";
 import { NO_SECRETS_ALLOWED, type ExecutorCheck } from "../executor/executor-check.ts";
 import type { Timings } from "./timings.ts";
+import type { DirectControls } from "../../domain/rollout/control-order.ts";
 import type { Ownership } from "../../domain/teams/ownership.ts";
 
 export type RolloutDeps = {
@@ -28,6 +29,8 @@ export type RolloutDeps = {
   /** If absent, the queues of a host with its own configuration are unknown. */
   readEffective?: EffectiveReader | undefined;
   timings?: Timings;
+  /** Default: `stop`. */
+  directControls?: DirectControls;
   ownership?: Ownership | undefined;
   /** Waves that wait for this long are parked. Set it only in a process that runs `keepWakingWaves`. */
   parkAfterMs?: number;

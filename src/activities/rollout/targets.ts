@@ -4,6 +4,7 @@
  */
 import { activityInfo } from "@temporalio/activity";
 import { allows, blockersOf } from "../../domain/rollout/blockers.ts";
+import { isWaveOpened } from "../../domain/rollout/decide.ts";
 import { isApproved } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { passGates } from "../../domain/rollout/policy.ts";
@@ -67,6 +68,7 @@ export function createTargetActivities(deps: RolloutDeps) {
     /** Opens at most `limit` offers of a wave (`k` null: of the whole rollout). Safe to repeat. */
     async openOffers({ limit, ...scope }: OfferScope & RolloutRef & { limit: number }): Promise<Offered & Reported> {
       await awaitHandledSignals(deps, scope);
+      if (!(await mayOffer(pool, scope))) return { opened: 0, cancelled: 0 };
       // A catch-up's workflow exists only from here to the end of its round.
       if (scope.n === 0) await noteRunning(deps, [scope]);
       const offered = await offerInChunks(deps, scope, limit);
@@ -84,6 +86,13 @@ export function createTargetActivities(deps: RolloutDeps) {
       return { ...observed, view: await (isRoutine ? loadIfDue(deps, input) : loadRollout(deps, input)) };
     },
   };
+}
+
+async function mayOffer(db: Db, { fleet, n, k, direction }: OfferScope): Promise<boolean> {
+  if (n === 0 || direction === "back") return true;
+  const wave = (await readWaves(db, fleet, n)).find((one) => one.k === k);
+  // An ending rollout opens no forward offers, and a retry may reopen it right after this check.
+  return isWaveOpened({ kind: "change", ending: null }, wave);
 }
 
 /** The rollout, if nothing in its row keeps wave `k` from starting. */

@@ -16,7 +16,7 @@ import {
 } from "@temporalio/client";
 import { ApplicationFailure } from "@temporalio/common";
 import { failure, isFailure, type Failure } from "../../domain/errors.ts";
-import { needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
+import { needsReason, type ControlView, type SignIn } from "../../domain/rollout/check-control.ts";
 import { isStop } from "../../domain/rollout/control-order.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { audit } from "../../store/auth/audit.ts";
@@ -107,11 +107,13 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
       // Its transaction makes the same checks, and offers go out until that begins.
       if (control === "pause") return holdFirst(deps, call);
       const before = await recallControl(deps.pool, call);
-      if (before === undefined) await refuseEarly(deps, call);
+      const view = before === undefined ? await refuseEarly(deps, call) : undefined;
       if (control === "rollback") return rollBack(deps, call);
       if (control === "abort") return holdFirst(deps, call);
+      // Whoever delivers the stored request later, it approves only the wave that is waiting now.
+      const stored = control === "approve" ? { ...call, wave: wave ?? view?.waiting?.name } : call;
       // A repeated request keeps its place in the order of controls.
-      call.sentMs = await writeRequest(deps.pool, call, receivedAt);
+      call.sentMs = await writeRequest(deps.pool, stored, receivedAt);
       if (n === 0) return unlessStalled(deps, call, await controlCatchUp(deps, call));
       if (before?.outcome === "applied" && !before.reopened)
         return unlessStalled(deps, call, { status: 200, answer: answerOf(before) });
@@ -167,15 +169,17 @@ async function isSilent(
 }
 
 /** Checks the control against the stored rollout before contacting the workflow. Refusals are audited. */
-async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promise<void> {
+async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promise<ControlView> {
   const { fleet, n, control, reason = "" } = call;
   const row = await readRollout(pool, fleet, n);
   if (row === undefined)
     throw await refused(pool, call, failure("not_found", { what: `rollout ${fleet}/${n}` }), now());
-  const verdict = await checkCall(pool, row, await readControlView(pool, row), call);
+  const view = await readControlView(pool, row);
+  const verdict = await checkCall(pool, row, view, call);
   if (verdict.do === "refuse") throw await refused(pool, call, asFailure(call, verdict), now());
   if (verdict.do === "apply" && needsReason(control, row.holds) && reason.trim() === "")
     throw await refused(pool, call, failure("reason_required", { action: control }), now());
+  return view;
 }
 
 async function refused(

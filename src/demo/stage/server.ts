@@ -80,7 +80,7 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
     },
     depots: options.depots,
     database: { urlFile },
-    temporal: { address: options.temporalAddress, ...(options.temporalUiUrl && { uiUrl: options.temporalUiUrl }) },
+    temporal: temporalOf(options),
     telemetry: { metricsListen: `127.0.0.1:${options.metricsPort}` },
   });
   return {
@@ -104,3 +104,10 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
     lastFailure: (program) => program && roleFailure(logTail(program, 200).split("\n")),
   };
 }
+
+/** The quickstart shows that automation can approve a wave by signal. */
+const temporalOf = ({ temporalAddress, temporalUiUrl }: ServerOptions): object => ({
+  address: temporalAddress,
+  directControls: "all",
+  ...(temporalUiUrl && { uiUrl: temporalUiUrl }),
+});

@@ -1,4 +1,5 @@
 /** Validation rules for the `temporal` and `telemetry` sections. */
+import type { DirectControls } from "../rollout/control-order.ts";
 import type { ServerFile } from "./server-schema.ts";
 
 type Report = (path: string[], message: string) => void;
@@ -13,6 +14,11 @@ export function checkTemporal({ temporal }: ServerFile, report: Report): void {
   if ((temporal.certFile === undefined) !== (temporal.keyFile === undefined))
     report(["temporal"], "a client certificate needs both certFile and keyFile");
 }
+
+/** If the server needs a credential for Temporal, so does the sender of a signal. */
+export const directControlsOf = (temporal: ServerFile["temporal"]): DirectControls =>
+  temporal.directControls ??
+  ((temporal.apiKeyFile ?? temporal.apiKeyEnv ?? temporal.certFile) === undefined ? "stop" : "all");
 
 /** Reports an OTLP endpoint that is not a plain base URL, and a port conflict between the API and the worker. */
 export function checkTelemetry({ telemetry, server }: ServerFile, report: Report): void {

@@ -54,6 +54,17 @@ it.each([
   expect(issuesOf(withKeys(keys))).toEqual([expect.stringContaining(message)]);
 });
 
+it.each([
+  [{}, "stop"],
+  [{ tls: true, caFile: "/ca" }, "stop"],
+  [{ directControls: "all" }, "all"],
+  [{ tls: true, apiKeyEnv: "KEY" }, "all"],
+  [{ tls: true, certFile: "/c", keyFile: "/k" }, "all"],
+  [{ tls: true, apiKeyFile: "/k", directControls: "stop" }, "stop"],
+])("with the Temporal settings %j, direct controls are: %s", (temporal, allowed) => {
+  expect(settingsOf(withKeys({ temporal })).temporal.directControls).toBe(allowed);
+});
+
 describe("the server's configuration", () => {
   it("reads the history retention", () =>
     expect(settingsOf(withKeys({ "database.keepHistoryFor": "30d" })).database.keepHistoryForMs).toBe(30 * 86_400_000));

@@ -10,7 +10,8 @@ import { validateBranch, validateGitPath, validateGitUrl } from "../gitops/remot
 import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
 import { providersOf, validateAnalysisProviders, type AnalysisProvider } from "./analysis.ts";
 import { closest } from "./closest.ts";
-import { checkTelemetry, checkTemporal } from "./connections.ts";
+import { checkTelemetry, checkTemporal, directControlsOf } from "./connections.ts";
+import type { DirectControls } from "../rollout/control-order.ts";
 import { validateDeclaredDepots, type DeclaredDepot } from "./depots.ts";
 import { distributionsOf, sourceUrlProblem, validateDistributions } from "./distributions.ts";
 import { validateExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
@@ -111,6 +112,7 @@ export type ServerSettings = {
     keyFile?: string;
     serverName?: string;
     apiKey?: Secret;
+    directControls: DirectControls;
     retentionMs: number;
     /** Base of deep links into the Temporal UI, without a slash at the end. */
     uiUrl?: string;
@@ -437,6 +439,7 @@ const temporalSettings = (temporal: ServerFile["temporal"]): ServerSettings["tem
   ...some("certFile", temporal.certFile),
   ...some("keyFile", temporal.keyFile),
   ...some("serverName", temporal.serverName),
+  directControls: directControlsOf(temporal),
   retentionMs: temporal.retention,
   ...some("apiKey", secretOf(temporal, "apiKey")),
   ...some("uiUrl", temporal.uiUrl?.replace(/\/+$/, "")),

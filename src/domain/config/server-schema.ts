@@ -143,6 +143,7 @@ export const serverSchema = z.strictObject({
     serverName: text.optional(),
     apiKeyFile: text.optional(),
     apiKeyEnv: text.optional(),
+    directControls: z.enum(["stop", "all"]).optional(),
     retention: duration("90d"),
     uiUrl: text.optional(),
     uiUpstream: text.optional(),

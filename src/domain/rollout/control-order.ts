@@ -18,6 +18,15 @@ type Sent = { control: ControlName; sentAt: string };
 export const isStop = (control: ControlName): control is StopControl =>
   control === "pause" || control === "abort" || control === "rollback";
 
+/** Which controls may come from a Temporal message, whose sender the server cannot identify. */
+export type DirectControls = "stop" | "all";
+
+/** Undefined if the setting allows the control. A stop is always allowed. */
+export const whyNotDirect = (control: ControlName, allowed: DirectControls): string | undefined =>
+  allowed === "all" || isStop(control)
+    ? undefined
+    : `a Temporal message may only pause, abort or roll back; send ${control} through the API, or set temporal.directControls: all`;
+
 /** A repeated pause or abort renews the stop. A repeated rollback has no effect, so it must not void a pause. */
 export const isRecorded = (control: StopControl, verdict: Verdict): boolean =>
   verdict.do === "apply" || (verdict.do === "nothing" && control !== "rollback");

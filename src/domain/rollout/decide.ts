@@ -66,6 +66,18 @@ export function stepOf<W extends StepWave>(facts: StepFacts<W>): Step<W> {
   return { at: facts.isOutsideWindow ? "window" : "open_wave", wave };
 }
 
+/**
+ * Whether a wave workflow may act. Anyone who reaches Temporal can start one, so the rows decide: only a wave that was
+ * opened has passed its approval. Without a wave, it only serves a catch-up or a rollout that is ending.
+ */
+export const isWaveOpened = (
+  { kind, ending }: { kind: "change" | "catch_up"; ending: Ending | null },
+  wave: Pick<StepWave, "state"> | undefined,
+): boolean =>
+  kind === "catch_up" ||
+  ending !== null ||
+  (wave !== undefined && wave.state !== "pending" && wave.state !== "waiting_approval");
+
 /** The next action. `ended` means that the stored state is already final. */
 export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalState } {
   if (isFinalState(view.state)) return { do: "ended", outcome: view.state };

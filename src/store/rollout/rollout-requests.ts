@@ -21,7 +21,7 @@ export type ControlCall = RequestedControl & {
   claimed?: string | undefined;
   /** The names of unknown fields in the message. */
   extraKeys?: string[] | undefined;
-  /** Why the message is malformed. If set, the control is refused regardless of the rollout's state. */
+  /** Why the message is malformed or not allowed. If set, the control is refused regardless of the rollout's state. */
   unreadable?: string | undefined;
 };
 

@@ -23,6 +23,7 @@ const activities = createRolloutActivities({
   listener: await createListener({ url, channels: Object.values(CHANNELS), onError: fail }),
   client,
   now: () => new Date(),
+  directControls: "all",
   log: { info: () => undefined, warn: () => undefined, error: () => undefined },
 });
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;

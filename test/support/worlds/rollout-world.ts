@@ -112,6 +112,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       now,
       log: silent,
       timings: QUICK_TIMINGS,
+      directControls: "all",
       ...deps,
     });
     const options = { connection: native, namespace, activities, maxHeartbeatThrottleInterval: "1s" } as const;

@@ -1,0 +1,92 @@
+/** With default settings, a client of Temporal without a credential can stop a rollout, but not advance it. */
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { createRolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
+import { directControlsOf } from "../../../src/domain/config/connections.ts";
+import { serverSchema } from "../../../src/domain/config/server-schema.ts";
+import { QUEUES } from "../../../src/temporal/messages.ts";
+import { putArtifact } from "../../support/fakes/row-hosts.ts";
+import { mentioning } from "../../support/mentioning.ts";
+import { createRolloutWorld, type World } from "../../support/worlds/rollout-world.ts";
+
+let world: World;
+beforeAll(async () => {
+  world = await createRolloutWorld();
+  for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
+  await world.startWorker(undefined, { directControls: directControlsOf(serverSchema.shape.temporal.parse({})) });
+});
+afterAll(() => world.close());
+beforeEach(async () => {
+  await world.begin("configured");
+  for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
+  const waves = [
+    { name: "canary", upTo: 1 },
+    { name: "second", upTo: 2, approval: "required" },
+    { name: "rest", upTo: "100%", approval: "required" },
+  ];
+  await world.commit("0.161.0", { waves });
+  await world.state(1, "waiting_approval");
+});
+
+const update = (control: string, input: object): Promise<unknown> =>
+  world.client.workflow.getHandle(`rollout/${world.fleet}/1`).executeUpdate(control, { args: [input] });
+const phases = async (): Promise<string[]> =>
+  (await world.targets(1)).flatMap(({ attempts }) => attempts.map(({ phase }) => phase)).toSorted();
+
+test("a signal or an update can stop a rollout, and only the API can continue it", async () => {
+  await world.signal("pause");
+  await world.state(1, "paused");
+  const controls = ["approve", "resume", "retry", "skip-window", "promote"] as const;
+  for (const control of controls) {
+    await world.signal(control, { reason: "test" });
+    const imitation = { by: "ada", reason: "test", request: "0".repeat(32), via: "api", principal: "ada" };
+    await expect(update(control, imitation)).rejects.toMatchObject({
+      cause: { type: "control_conflict", message: mentioning("temporal.directControls") },
+    });
+  }
+  const { rows } = await world.pool.query(
+    "select principal, action from audit where outcome = 'refused' and object = $1 order by seq",
+    [`rollout/${world.fleet}/1`],
+  );
+  expect(rows).toEqual(
+    controls.flatMap((it) =>
+      ["signal", "update"].map((via) => ({ principal: `temporal-${via}`, action: `rollout.${it}` })),
+    ),
+  );
+  const { state, approvals } = await world.rollout(1);
+  expect([state, approvals]).toEqual(["paused", {}]);
+
+  await world.control("resume");
+  await world.control("approve");
+  await world.until("the second wave has run", async () => (await world.rollout(1)).waves[1]?.state === "ended");
+  await world.signal("rollback", { reason: "test" });
+  await world.state(1, "rolled_back");
+});
+
+test("a wave workflow that a client starts offers nothing ahead of the approval", async () => {
+  const before = (await world.rollout(1)).waves;
+  for (const k of [null, 1, 2]) {
+    const input = { fleet: world.fleet, n: 1, k, direction: "forward", holds: "" };
+    const story = { name: "stray", waitsFor: "nothing", recordedId: 0, runId: "" };
+    const options = { workflowId: `stray/${world.fleet}/${k}`, taskQueue: QUEUES.control };
+    await world.client.workflow.execute("wave", { ...options, args: [{ ...input, story }] });
+    expect(await phases()).toEqual(["pending", "pending", "succeeded"]);
+  }
+  expect((await world.rollout(1)).waves.map(({ state }) => state)).toEqual(before.map(({ state }) => state));
+  await world.control("abort", { reason: "done" });
+  await world.state(1, "aborted");
+});
+
+test("an approval that the API could not deliver does not approve a later wave", async () => {
+  const undelivered = createRolloutControls({ ...world, now: () => new Date(), deadlineMs: -1 });
+  await expect(undelivered.control(world.fleet, 1, "approve", {}, "bob", "guessable")).rejects.toMatchObject({
+    code: "control_unanswered",
+  });
+  const { rows } = await world.pool.query<{ id: string }>("select id from control_requests where key = 'guessable'");
+  await world.control("approve", { wave: "second" });
+  await world.until("the last wave waits", async () => (await world.rollout(1)).waves[2]?.state === "waiting_approval");
+
+  expect(await update("approve", { request: rows[0]?.id, wave: "rest" })).toMatchObject({ changed: false });
+  expect((await world.rollout(1)).approvals["2"]).toBeUndefined();
+  await world.control("abort", { reason: "done" });
+  await world.state(1, "aborted");
+});
