@@ -29,7 +29,7 @@ x-myriarchd: &myriarchd
     MYRIARCH_ARTIFACTS_SOURCE_BASE_URL: ${MYRIARCH_RELEASES_URL:-https://github.com/open-telemetry/opentelemetry-collector-releases/releases/download}
     TEMPORAL_ADDRESS: ${MYRIARCH_TEMPORAL_ADDRESS:-temporal:7233}
     TEMPORAL_NAMESPACE: myriarch
-    MYRIARCH_TEMPORAL_TLS: ${MYRIARCH_TEMPORAL_TLS:-false}
+    MYRIARCH_TEMPORAL_TLS: ${MYRIARCH_TEMPORAL_TLS:-}
   secrets: [database_url, secrets_key, depot_control_token, depot_read_token, webhook_secret, git_token]
   depends_on:
     postgresql: { condition: service_healthy }

@@ -1,5 +1,6 @@
 # Configuration of myriarchd for docker-compose.yml. Validate it with `myriarchd check-config --config FILE`.
 # The addresses of the server, repository, releases and Temporal come from the environment in docker-compose.yml.
+plaintextHosts: [postgresql, temporal, depot-1, depot-2, depot-3] # the containers on this machine's bridge network
 server:
   listen: 0.0.0.0:8080
 secrets:

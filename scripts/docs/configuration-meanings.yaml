@@ -1,6 +1,7 @@
 # What each key means, for docs/reference/configuration.md. After a change: node scripts/generate-configuration.ts
 myriarchd:
-  mode: "`development` allows http in `server.publicUrl`, `gitops.url` and `auth.oidc.issuer`, and any entry in `artifacts.agentBaseUrls`. It also enables the quickstart's sign-in links and turns off the warnings about unencrypted connections"
+  mode: "`development` allows http in `server.publicUrl`, `gitops.url` and `auth.oidc.issuer`, and any entry in `artifacts.agentBaseUrls`. It also enables the quickstart's sign-in links and turns off the warnings about unencrypted connections, and the default of TLS to PostgreSQL, Temporal and depots"
+  plaintextHosts: "Hosts of PostgreSQL, Temporal and depots that need no [TLS](../operate/server.md#tls), besides loopback. `*` stands for any characters"
   server.listen: "Address for the API, web UI, webhook, OpAMP and downloads. Plain HTTP, for a proxy that terminates TLS, unless `server.tls` is set"
   server.publicUrl: "URL that browsers, agents and links use: https, without a path"
   server.tls.certFile: "Certificate chain (PEM), read again when it changes. Enables TLS; requires `keyFile`"
@@ -97,7 +98,7 @@ myriarchd:
   database.keepHistoryFor: "Delete [finished rollouts and other history](../operate/server.md#retention) after this time, which must be at least `artifacts.keepFor`. Unset: keep everything"
   temporal.address: "Address of the Temporal frontend, as host:port"
   temporal.namespace: "Temporal namespace, which must exist. The worker sets search attributes and retention if its account is allowed to"
-  temporal.tls: "Whether to connect to Temporal with TLS. The certificate settings and the API key require it"
+  temporal.tls: "Whether to connect to Temporal with TLS; by default `true`, except for loopback and `plaintextHosts`. The certificate settings and the API key require it"
   temporal.caFile: "CA of Temporal's certificate (PEM); by default the public CAs"
   temporal.certFile: "Client certificate for mutual TLS (PEM); requires `keyFile`"
   temporal.keyFile: "Private key of the client certificate"

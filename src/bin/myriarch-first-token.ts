@@ -6,7 +6,7 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { loadSettings } from "../server/load.ts";
-import { secretOf } from "../server/secrets.ts";
+import { databaseUrlOf } from "../server/database-url.ts";
 import { appendAudit } from "../store/auth/audit.ts";
 import { openPool, transaction } from "../store/database.ts";
 import { migrate } from "../store/migrate.ts";
@@ -50,7 +50,7 @@ function report(error: unknown): number {
 
 async function firstToken(configFile: string, owner: string, reason: string | undefined): Promise<number> {
   const settings = await loadSettings(configFile);
-  const pool = openPool(await secretOf(settings.database.url), (error) => console.error(error.message), 1);
+  const pool = openPool(await databaseUrlOf(settings), (error) => console.error(error.message), 1);
   try {
     await migrate(pool);
     const now = new Date();

@@ -44,6 +44,18 @@ describe("check-config", () => {
     expect(err).toMatch(/myriarchd\.yaml:2:11: error: server\.publikUrl: .*publicUrl/);
     expect(err).toMatch(/myriarchd\.yaml:3:12: error: secrets\.keyfile: .*keyFile/);
   });
+  it("names the keys of the connections that need TLS, until the configuration decides", async () => {
+    const file = join(folder, "url");
+    await writeFile(file, "postgres://u:planted@db.internal/x");
+    const remote = GOOD.replace("mode: development", "temporal: { address: t.internal:7233 }")
+      .replace("http:", "https:")
+      .replace(", webhookSecret: planted-secret", "")
+      .replace("/d }", `${file} }`);
+    const { code, err } = await run(remote);
+    expect([code, err.match(/(?<=warning: )[\w.]+/g)]).toEqual([0, ["database.url", "temporal.tls", "depots.nodes"]]);
+    expect(err).not.toContain("planted");
+    expect(await run(`${remote}plaintextHosts: ["*.internal"]`)).toMatchObject({ code: 0, err: "" });
+  });
   it("reads UTF-16 with CR line ends", async () =>
     expect(await run(Buffer.from(`\uFEFF${GOOD.replaceAll("\n", "\r")}`, "utf16le"))).toEqual(await run(GOOD)));
   it("reports a no-break space once, with its line and column", async () => {

@@ -5,6 +5,7 @@ import { formatIssue } from "../domain/config/strict-yaml.ts";
 import type { Output } from "../cli/output/print.ts";
 import { readText } from "../files/read.ts";
 import { checkNamedFiles } from "./check-files.ts";
+import { checkTlsDefaults } from "./check-tls-defaults.ts";
 
 const CONSOLE: Output = { out: (text) => console.log(text), err: (text) => console.error(text) };
 
@@ -24,7 +25,7 @@ export async function runCheckConfig(
   const result = parseServerConfig(text, file, env);
   for (const issue of result.ok ? result.warnings : result.issues) io.err(formatIssue(issue));
   if (!result.ok) return 1;
-  const found = await checkNamedFiles(result.settings);
+  const found = [...(await checkNamedFiles(result.settings)), ...(await checkTlsDefaults(result.settings, env))];
   for (const issue of found) io.err(formatIssue({ ...issue, file, line: 0, column: 0 }));
   if (found.some(({ severity }) => severity === "error")) return 1;
   io.out(stringify(describeConfig(result.settings)).trimEnd());

@@ -2,6 +2,8 @@
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { CHANNELS } from "../domain/channels.ts";
+import { depotsInUse } from "../domain/config/depots.ts";
+import { depotProblem } from "../domain/config/plaintext.ts";
 import type { Keys } from "../domain/config/rotation.ts";
 import { parseServerConfig, type ServerSettings } from "../domain/config/server-config.ts";
 import { formatIssue } from "../domain/config/strict-yaml.ts";
@@ -9,9 +11,11 @@ import { failure } from "../domain/errors.ts";
 import { readText } from "../files/read.ts";
 import { checkDatabase } from "../store/check-database.ts";
 import { openPool, type Pool } from "../store/database.ts";
+import { inspecting, readRegisteredDepots } from "../store/inspect-database.ts";
 import { createListener, type Listener } from "../store/listen.ts";
 import { migrate } from "../store/migrate.ts";
-import { followKeys, secretOf } from "./secrets.ts";
+import { databaseUrlOf } from "./database-url.ts";
+import { followKeys } from "./secrets.ts";
 import { readTemporalAccess } from "./tls-files.ts";
 import { logOutput } from "../files/log-output.ts";
 import { hasWorker } from "../store/workers.ts";
@@ -38,11 +42,22 @@ export type Shared = {
 
 const REACHABLE_MS = 1_000;
 
+/** The file does not show depots that were added through the API. Refuse before the migration changes anything. */
+async function checkDepots(url: string, { depots, plaintextHosts }: ServerSettings): Promise<void> {
+  const registered = await inspecting(url, readRegisteredDepots);
+  const problems = depotsInUse(registered.depots, depots.nodes).flatMap((it) => depotProblem(it, plaintextHosts) ?? []);
+  if (problems.length > 0)
+    throw failure("config_invalid", {
+      issues: [...problems, "To change an address, list the depot in depots.nodes."].join("\n"),
+    });
+}
+
 /** Opens the connections and keys that both roles need, and migrates the database schema. */
 export async function openShared(settings: ServerSettings, log: Logger, poolSize: number): Promise<Shared> {
-  const url = await secretOf(settings.database.url);
+  const url = await databaseUrlOf(settings);
   const onError = (error: Error): void => log.warn({ err: error }, "database connection lost");
   await checkDatabase(url);
+  await checkDepots(url, settings);
   const pool = openPool(url, onError, poolSize);
   await migrate(pool);
   const listener = await createListener({ url, channels: Object.values(CHANNELS), onError });

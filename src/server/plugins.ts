@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import type { ApiDeps } from "../api/app.ts";
 import { createStaging } from "../activities/artifact/artifact-staging.ts";
 import { createUploadStore } from "../activities/artifact/artifact-upload.ts";
-import { createDepotClients } from "../activities/replication/depot-clients.ts";
+import { createDepotClients, type DepotClients } from "../activities/replication/depot-clients.ts";
 import {
   createGitSyncWaker,
   createPlannerWaker,
@@ -58,12 +58,9 @@ export async function createPlugins(
   const poke = needingWorker(hasWorker, createGitSyncWaker(client));
   const git = { pool, now, poke, isConfigured: gitops.url !== undefined, ownership };
   const { webhookSecret } = gitops;
-  const reportWrong = createCorruptCopyReport({
-    pool,
-    depotClient: (address) => nodes.of(address),
-    wakeReplication: createReplicationWaker(client),
-    log,
-  });
+  const depotClient: DepotClients["of"] = (address) => nodes.of(address);
+  const wakeReplication = createReplicationWaker(client);
+  const reportWrong = createCorruptCopyReport({ pool, depotClient, wakeReplication, log });
   const streams = createArtifactStreams({
     reader: createDepotReader({ token: tokens.read, transferClass: "install" }),
     sources: (sha256) => downloadSources(pool, sha256),
@@ -90,8 +87,9 @@ export async function createPlugins(
         now,
         minCopies: artifacts.minCopies,
         keepForMs: artifacts.keepForMs,
-        wakeReplication: needingWorker(hasWorker, createReplicationWaker(client)),
-        depotClient: (address) => nodes.of(address),
+        plaintextHosts: settings.plaintextHosts,
+        wakeReplication: needingWorker(hasWorker, wakeReplication),
+        depotClient,
       }),
       releaseRoutes({ pool, now, refresh: createRefresh(client, log) }),
       republishedRoutes({ pool, now, startFetch: createFetchStarter(shared) }),

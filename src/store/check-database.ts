@@ -29,7 +29,14 @@ export function checkDatabase(url: string): Promise<{ version: string }> {
           "connect to PostgreSQL directly, or keep the name (PgBouncer: application_name_add_host = 0)",
       );
     return { version };
-  });
+  }).catch(explainMissingTls);
+}
+
+/** The driver's error has no code. */
+function explainMissingTls(error: unknown): never {
+  if (error instanceof Error && error.message === "The server does not support SSL connections")
+    refuse("it does not offer TLS; turn TLS on there, or add its host to plaintextHosts or sslmode=disable to its URL");
+  throw error;
 }
 
 function refuse(because: string): never {

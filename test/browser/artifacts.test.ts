@@ -175,10 +175,10 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await act(page, "Add depot", async (dialog) => {
       await dialog.getByLabel("Node ID").fill("depot-4");
       await dialog.getByLabel("Control URL").fill("ftp://depot-4");
-      await dialog.getByLabel("Read URL").fill("http://depot-4.example.com:7702");
+      await dialog.getByLabel("Read URL").fill("https://depot-4.example.com:7702");
       await dialog.getByRole("button", { name: "Add depot" }).click();
       await dialog.getByText(/invalid_request/).waitFor();
-      await dialog.getByLabel("Control URL").fill("http://depot-4.example.com:7701");
+      await dialog.getByLabel("Control URL").fill("https://depot-4.example.com:7701");
     });
     await untilRows(page, "Depots", 4);
     await stateBox(page, "depot-3", "depot-4").waitFor();

@@ -1,4 +1,5 @@
 # Give each depot its own name, and addresses that the servers and the other depots can reach.
+# Beyond loopback, add tls: { certFile: FILE, keyFile: FILE } to both listeners.
 # All keys: /usr/share/doc/myriarch-server/reference/configuration.md
 nodeId: depot-1
 disks: [/var/lib/myriarch-depot]

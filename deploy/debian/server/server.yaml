@@ -16,7 +16,7 @@ depots:
   controlTokenFile: /etc/myriarch/server-secrets/depot-control
   readTokenFile: /etc/myriarch/server-secrets/depot-read
   # nodes:
-  #   - { nodeId: depot-1, controlUrl: "http://depot-1.example.com:7701", readUrl: "http://depot-1.example.com:7702" }
+  #   - { nodeId: depot-1, controlUrl: "https://depot-1.example.com:7701", readUrl: "https://depot-1.example.com:7702" }
 database:
   urlFile: /etc/myriarch/server-secrets/database-url
 temporal:

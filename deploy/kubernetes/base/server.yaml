@@ -1,4 +1,5 @@
 # Settings that match the manifests: ports, directories, mounted secrets. Put your own in installation.env.
+plaintextHosts: ["myriarch-depot-*.myriarch-depot"] # network.yaml lets only the server and other depots connect
 server:
   listen: 0.0.0.0:8080
 secrets:

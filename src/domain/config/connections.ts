@@ -1,12 +1,14 @@
 /** Validation rules for the `temporal` and `telemetry` sections. */
 import type { DirectControls } from "../rollout/control-order.ts";
+import { usesTemporalTls } from "./plaintext.ts";
 import type { ServerFile } from "./server-schema.ts";
 
 type Report = (path: string[], message: string) => void;
 
 /** Reports credentials that would be sent unencrypted, and TLS settings that would have no effect. */
-export function checkTemporal({ temporal }: ServerFile, report: Report): void {
-  const withoutTls = (key: keyof typeof temporal): boolean => !temporal.tls && temporal[key] !== undefined;
+export function checkTemporal(it: ServerFile, report: Report): void {
+  const { temporal } = it;
+  const withoutTls = (key: keyof typeof temporal): boolean => !usesTemporalTls(it) && temporal[key] !== undefined;
   for (const key of (["apiKeyFile", "apiKeyEnv"] as const).filter(withoutTls))
     report(["temporal", key], "the API key would be sent unencrypted: set temporal.tls: true");
   for (const key of (["caFile", "certFile", "keyFile", "serverName"] as const).filter(withoutTls))

@@ -65,6 +65,18 @@ it.each([
   expect(settingsOf(withKeys({ temporal })).temporal.directControls).toBe(allowed);
 });
 
+it.each([
+  [{ "temporal.address": "temporal.example.com:7233" }, true],
+  [{ "temporal.address": "10.0.0.1:7233", "temporal.apiKeyFile": "/k" }, true],
+  [{ "temporal.address": "temporal:7233", "temporal.tls": false }, false],
+  [{ "temporal.address": "temporal:7233", plaintextHosts: ["temporal"] }, false],
+  [{ "temporal.address": "temporal:7233", mode: "development" }, false],
+  [{ "temporal.address": "[::1]:7233" }, false],
+  [{}, false],
+])("with %j, TLS to Temporal is %s", (keys, tls) => {
+  expect(settingsOf(withKeys(keys), { MYRIARCH_TEMPORAL_TLS: "" }).temporal.tls).toBe(tls);
+});
+
 describe("the server's configuration", () => {
   it("reads the history retention", () =>
     expect(settingsOf(withKeys({ "database.keepHistoryFor": "30d" })).database.keepHistoryForMs).toBe(30 * 86_400_000));
@@ -390,7 +402,7 @@ describe("secrets", () => {
 });
 
 describe("depots.nodes", () => {
-  const depot = (n: number) => ({ nodeId: `d${n}`, controlUrl: `http://d${n}:7701`, readUrl: `https://d${n}:7702` });
+  const depot = (n: number) => ({ nodeId: `d${n}`, controlUrl: `https://d${n}:7701`, readUrl: `https://d${n}:7702` });
 
   it("lists the depots to register", () => {
     const nodes = [depot(1), { ...depot(2), zone: "b" }];
@@ -401,11 +413,13 @@ describe("depots.nodes", () => {
   it.each([
     { nodeId: "d1" },
     { nodeId: "a b" },
-    { controlUrl: "http://D1:7701/" },
+    { controlUrl: "https://D1:7701/" },
     { readUrl: "https://d1:7702" },
     { controlUrl: "d2:7701" },
-    { controlUrl: "http://d2:7701/?" },
-    { readUrl: "http://user:word@d2:7702" },
+    { controlUrl: "http://d2:7701" },
+    { readUrl: "http://d2:7702" },
+    { controlUrl: "https://d2:7701/?" },
+    { readUrl: "https://user:word@d2:7702" },
     { readUrl: undefined },
   ])("refuses a second depot with %o", (change) => {
     const result = read(withKeys({ "depots.nodes": [depot(1), { ...depot(2), ...change }] }));

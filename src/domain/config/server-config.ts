@@ -12,7 +12,7 @@ import { providersOf, validateAnalysisProviders, type AnalysisProvider } from ".
 import { closest } from "./closest.ts";
 import { checkTelemetry, checkTemporal, directControlsOf } from "./connections.ts";
 import type { DirectControls } from "../rollout/control-order.ts";
-import { validateDeclaredDepots, type DeclaredDepot } from "./depots.ts";
+import { validateDeclaredDepots, validateDepotTls, type DeclaredDepot } from "./depots.ts";
 import { distributionsOf, sourceUrlProblem, validateDistributions } from "./distributions.ts";
 import { validateExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
 import { resolveGitHost, tokenApiOf, type CommitStatusSettings, type GitHostApi, type GitHubApp } from "./git-host.ts";
@@ -21,6 +21,7 @@ import { validateOidc, oidcOf, type OidcSettings } from "./oidc.ts";
 import { validateNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
 import { validateOwnership } from "./ownership.ts";
 import type { Ownership } from "../teams/ownership.ts";
+import { plaintextHostsOf, usesTemporalTls, type PlaintextHosts } from "./plaintext.ts";
 import { describeSecret, type Secret } from "./secret.ts";
 import { indexKeysOf, releaseIndexFindings } from "./release-index.ts";
 import { serverSchema, type Address, type ServerFile } from "./server-schema.ts";
@@ -32,6 +33,7 @@ import { overridablePaths, readStrictYaml, type ConfigIssue, type Locate, type O
  */
 export type ServerSettings = {
   mode: "production" | "development";
+  plaintextHosts: PlaintextHosts;
   server: {
     listen: Address;
     alsoListen?: Address[];
@@ -107,6 +109,8 @@ export type ServerSettings = {
     address: string;
     namespace: string;
     tls: boolean;
+    /** TLS is on only because of the address. */
+    isTlsImplied?: true;
     caFile?: string;
     certFile?: string;
     keyFile?: string;
@@ -138,6 +142,8 @@ const ALIASES = {
   TEMPORAL_ADDRESS: "temporal.address",
   TEMPORAL_NAMESPACE: "temporal.namespace",
 } as const;
+/** Shells and Compose files pass these as empty strings when they are unset. */
+const UNSET_IF_EMPTY = new Set([...Object.keys(ALIASES), "MYRIARCH_TEMPORAL_TLS"]);
 
 /**
  * Parses and validates the configuration. `issues` includes both errors and warnings. `file` is used only in messages.
@@ -157,8 +163,7 @@ function overridesFrom(env: Env): { overrides: Overrides; issues: ConfigIssue[] 
   const issues: ConfigIssue[] = [];
   for (const [name, value] of Object.entries(env)) {
     const path = paths.get(name) ?? ALIASES[name as keyof typeof ALIASES];
-    // Shells and Compose files pass unset standard variables as empty strings.
-    if (value === undefined || (value === "" && Object.hasOwn(ALIASES, name))) continue;
+    if (value === undefined || (value === "" && UNSET_IF_EMPTY.has(name))) continue;
     if (path !== undefined) overrides.set(path, { name, value });
     else if (looksLikeOverride(name) && !OTHER_VARIABLES.has(name)) {
       const near = closest(name, Array.from(paths.keys()));
@@ -211,6 +216,7 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
     ...resolveGitHost(it).problems,
     ...validateOidc(it),
     ...validateDeclaredDepots(it.depots.nodes),
+    ...validateDepotTls(it.depots.nodes, plaintextHostsOf(it)),
     ...validateDistributions(it),
     ...validateOwnership(it.ownership, it.gitops.path),
   ];
@@ -374,6 +380,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
   const fromEnvironment = overrides.get("database.url");
   return {
     mode: it.mode,
+    plaintextHosts: plaintextHostsOf(it),
     server: listenerSettings(it.server),
     secrets: {
       key: { kind: "file", path: it.secrets.keyFile },
@@ -419,7 +426,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
       ...some("keepHistoryForMs", database.keepHistoryFor),
       ...some("keepAuditForMs", database.keepAuditFor),
     },
-    temporal: temporalSettings(temporal),
+    temporal: temporalSettings(temporal, usesTemporalTls(it)),
     telemetry: it.telemetry,
   };
 }
@@ -431,10 +438,11 @@ const agentSettings = (agents: ServerFile["agents"]): ServerSettings["agents"] =
   acceptRate: agents.acceptRate,
 });
 
-const temporalSettings = (temporal: ServerFile["temporal"]): ServerSettings["temporal"] => ({
+const temporalSettings = (temporal: ServerFile["temporal"], tls: boolean): ServerSettings["temporal"] => ({
   address: temporal.address,
   namespace: temporal.namespace,
-  tls: temporal.tls,
+  tls,
+  ...(tls && temporal.tls === undefined && { isTlsImplied: true }),
   ...some("caFile", temporal.caFile),
   ...some("certFile", temporal.certFile),
   ...some("keyFile", temporal.keyFile),

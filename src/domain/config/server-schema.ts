@@ -32,6 +32,7 @@ const section = <S extends z.ZodRawShape>(shape: S) => z.strictObject(shape);
 
 export const serverSchema = z.strictObject({
   mode: z.enum(["production", "development"]).default("production"),
+  plaintextHosts: z.array(text).default([]),
   server: section({
     listen: listen.prefault("127.0.0.1:8080"),
     alsoListen: z.array(listen).default([]),
@@ -136,7 +137,7 @@ export const serverSchema = z.strictObject({
   temporal: section({
     address: text.default("127.0.0.1:7233"),
     namespace: text.default("default"),
-    tls: z.boolean().default(false),
+    tls: z.boolean().optional(),
     caFile: text.optional(),
     certFile: text.optional(),
     keyFile: text.optional(),

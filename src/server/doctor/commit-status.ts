@@ -6,7 +6,7 @@ import { plural } from "../../domain/plural.ts";
 import { readFailedPost } from "../../store/git-host/status-posts.ts";
 import { inspecting } from "../../store/inspect-database.ts";
 import { statusClientOf } from "../git-remote.ts";
-import { secretOf } from "../secrets.ts";
+import { databaseUrlOf } from "../database-url.ts";
 import type { Check } from "./check.ts";
 
 const FIX = "Check the Git host, and that the credential may write commit statuses. The server keeps retrying.";
@@ -17,7 +17,7 @@ export function commitStatusChecks(settings: ServerSettings): Check[] {
   const run: Check["run"] = async () => {
     const refusal = await client.probe();
     if (refusal !== undefined) return (refusal.kind === "rate_limited" ? warning : failed)(refusal.message, FIX);
-    const post = await secretOf(settings.database.url)
+    const post = await databaseUrlOf(settings)
       .then((url) => inspecting(url, readFailedPost))
       .catch(() => null);
     if (post === null) return warning("cannot read which posts have failed", "See the check database.");

@@ -12,15 +12,15 @@ import {
   readClockSkewMs,
 } from "../../store/inspect-database.ts";
 import { pendingMigrations } from "../../store/migrate.ts";
-import { secretOf } from "../secrets.ts";
+import { databaseUrlOf } from "../database-url.ts";
 import type { Check } from "./check.ts";
 
 /** Calls `found` with the registered depots, if the database is usable. */
-export const databaseCheck = ({ database }: ServerSettings, found: (depots: RegisteredDepots) => void): Check => ({
+export const databaseCheck = (settings: ServerSettings, found: (depots: RegisteredDepots) => void): Check => ({
   name: "database",
   fix: "Check the database URL's host, port, role, password, database name and sslmode, and that PostgreSQL runs.",
   async run() {
-    const url = await secretOf(database.url);
+    const url = await databaseUrlOf(settings);
     try {
       const { version } = await checkDatabase(url);
       return await inspecting(url, async (client) => {
@@ -45,11 +45,11 @@ export const databaseCheck = ({ database }: ServerSettings, found: (depots: Regi
   },
 });
 
-export const listenCheck = ({ database }: ServerSettings): Check => ({
+export const listenCheck = (settings: ServerSettings): Check => ({
   name: "listen",
   fix: "Connect to PostgreSQL directly, or through a pooler in session mode.",
   async run(signal) {
-    await hearNotification(await secretOf(database.url), signal);
+    await hearNotification(await databaseUrlOf(settings), signal);
     return ok("a notification arrived on another connection");
   },
 });

@@ -1,6 +1,7 @@
 /** Checks that there are enough depots, and that each accepts both tokens and can store artifacts. */
 import { createDepotClient, type DepotClient } from "../../depot/client.ts";
-import type { DeclaredDepot } from "../../domain/config/depots.ts";
+import { depotsInUse, type DeclaredDepot } from "../../domain/config/depots.ts";
+import { depotProblem } from "../../domain/config/plaintext.ts";
 import { secretValues } from "../../domain/config/rotation.ts";
 import { describeSecret, type Secret } from "../../domain/config/secret.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
@@ -20,9 +21,7 @@ export function depotChecks(settings: ServerSettings, registered: RegisteredDepo
   const { nodes } = settings.depots;
   const rows = registered?.depots ?? [];
   const removed = new Set(rows.filter(({ state }) => state === "removed").map(({ nodeId }) => nodeId));
-  // Declared addresses replace registered ones, as they will at the server's next start.
-  const byId = new Map([...rows, ...nodes].map((depot) => [depot.nodeId, depot]));
-  const depots = [...byId.values()].filter(({ nodeId }) => !removed.has(nodeId));
+  const depots = depotsInUse(rows, nodes);
   const stale = nodes.map(({ nodeId }) => nodeId).filter((nodeId) => removed.has(nodeId));
   const count = (): Outcome => {
     const { minCopies } = settings.artifacts;
@@ -38,7 +37,7 @@ export function depotChecks(settings: ServerSettings, registered: RegisteredDepo
   };
   return [
     { name: "depots", fix: ADD, run: () => Promise.resolve(count()) },
-    ...depots.map((depot) => depotCheck(depot, settings.depots, registered)),
+    ...depots.map((depot) => depotCheck(depot, settings, registered)),
   ];
 }
 
@@ -47,12 +46,14 @@ const tokenOf = async (secret: Secret): Promise<string> =>
 
 const depotCheck = (
   depot: DeclaredDepot,
-  settings: ServerSettings["depots"],
+  { depots: settings, plaintextHosts }: ServerSettings,
   registered?: RegisteredDepots,
 ): Check => ({
   name: `depot ${depot.nodeId}`,
   fix: "Start the depot, and check its controlUrl and readUrl from this machine.",
   async run() {
+    const problem = depotProblem(depot, plaintextHosts);
+    if (problem !== undefined) return failed(problem, "The server does not start until you do.");
     const tokens = { control: await tokenOf(settings.controlToken), read: await tokenOf(settings.readToken) };
     const client = createDepotClient(depot, { tokens });
     try {

@@ -10,12 +10,12 @@ import { failed, ok, warning } from "../../domain/doctor/findings.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readLowDisks } from "../../store/low-disks.ts";
 import { databaseFolder, workFolders } from "../disks.ts";
-import { secretOf } from "../secrets.ts";
+import { databaseUrlOf } from "../database-url.ts";
 import type { Role } from "../supervise.ts";
 import type { Check } from "./check.ts";
 
-const askDatabase = async ({ database }: ServerSettings) =>
-  inspecting(await secretOf(database.url), async (client) => ({
+const askDatabase = async (settings: ServerSettings) =>
+  inspecting(await databaseUrlOf(settings), async (client) => ({
     folder: await databaseFolder(client),
     low: (await hasTable(client, "low_disks")) ? await readLowDisks(client) : [],
   }));

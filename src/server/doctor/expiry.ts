@@ -4,18 +4,18 @@ import { ok, skipped, warning } from "../../domain/doctor/findings.ts";
 import { expiringSoon, tokenText } from "../../domain/notices.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readCertificates, readEndingTokens } from "../../store/notify/expiring.ts";
-import { secretOf } from "../secrets.ts";
+import { databaseUrlOf } from "../database-url.ts";
 import type { Check } from "./check.ts";
 
 const FIX = "Renew or replace each. A worker sees a new certificate or outside token within six hours.";
 const until = ({ toMs }: { toMs: number }): string => `is valid until ${new Date(toMs).toISOString()}`;
 
-export const expiryCheck = ({ database }: ServerSettings, hasDatabase: boolean): Check => ({
+export const expiryCheck = (settings: ServerSettings, hasDatabase: boolean): Check => ({
   name: "expiry",
   fix: "Check that PostgreSQL runs.",
   async run() {
     if (!hasDatabase) return skipped("it needs the check database");
-    const facts = await inspecting(await secretOf(database.url), async (client) =>
+    const facts = await inspecting(await databaseUrlOf(settings), async (client) =>
       (await hasTable(client, "outside_tokens"))
         ? { certificates: await readCertificates(client), tokens: await readEndingTokens(client) }
         : undefined,

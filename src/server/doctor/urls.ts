@@ -6,7 +6,7 @@ import { coversUrl } from "../../files/pem.ts";
 import { readAgentAddresses } from "../../store/agent/server-addresses.ts";
 import { inspecting } from "../../store/inspect-database.ts";
 import { pendingMigrations } from "../../store/migrate.ts";
-import { secretOf } from "../secrets.ts";
+import { databaseUrlOf } from "../database-url.ts";
 import { readListenerTls } from "../tls-files.ts";
 import type { Check } from "./check.ts";
 
@@ -14,9 +14,11 @@ const PAGE = "docs/operate/standalone.md#change-the-url";
 const listed = (uses: readonly UrlUse[]): string => uses.map((use) => describeUse(use)).join("; ");
 
 /** Undefined until a server of this release has migrated the database. */
-export const readUrlUses = async ({ database, server }: ServerSettings): Promise<UrlUse[] | undefined> =>
-  inspecting(await secretOf(database.url), async (client) =>
-    (await pendingMigrations(client)).length > 0 ? undefined : usesOf(server, await readAgentAddresses(client)),
+export const readUrlUses = async (settings: ServerSettings): Promise<UrlUse[] | undefined> =>
+  inspecting(await databaseUrlOf(settings), async (client) =>
+    (await pendingMigrations(client)).length > 0
+      ? undefined
+      : usesOf(settings.server, await readAgentAddresses(client)),
   );
 
 export const urlsCheck = (settings: ServerSettings, hasDatabase: boolean): Check => ({

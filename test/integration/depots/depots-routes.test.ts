@@ -83,6 +83,7 @@ describe("artifacts and depots over REST", () => {
     expect((await post("/depots", DEPOT)).json()).toEqual({ nodeId: "d1", changed: true });
     expect((await post("/depots", DEPOT)).json()).toEqual({ nodeId: "d1", changed: false });
     expect((await post("/depots", { ...DEPOT, readUrl: "ftp://x" })).statusCode).toBe(400);
+    expect((await post("/depots", { ...DEPOT, readUrl: "http://depot.example.com:2" })).statusCode).toBe(400);
     expect((await post("/depots", { ...DEPOT, more: 1 })).statusCode).toBe(400);
     const { rowCount } = await api.database.pool.query(
       "select from audit where action = 'depot.add' and outcome = 'accepted'",

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseDepotConfig } from "../../../src/depot/config.ts";
+import { withDatabaseTls } from "../../../src/domain/config/plaintext.ts";
 import { parseServerConfig } from "../../../src/domain/config/server-config.ts";
 import { programPath } from "../../../src/embedded/program.ts";
 import { findApiToken } from "../../../src/store/auth/tokens.ts";
@@ -104,6 +105,9 @@ describe("configuration files", () => {
     expect(warnings).toEqual([]);
     expect(settings.mode).toBe("production");
     expect(settings.temporal).toMatchObject({ address: "temporal:7233", namespace: "myriarch" });
+    expect(settings.temporal).toMatchObject({ tls: false, directControls: "stop" });
+    const url = "postgres://myriarch:password@postgresql:5432/myriarch";
+    expect(withDatabaseTls(url, settings.plaintextHosts, {})).toBe(url);
   });
 
   test.each(depots)("of %s are valid, and match the service and its mounts", (name, it) => {

@@ -18,6 +18,7 @@ import {
 import { missingOn, runningTransfers, stocks } from "../../../store/depot/depot-view.ts";
 import { depotById, listDepots, listExecutions, readWantedSet, registerDepot } from "../../../store/depot/depots.ts";
 import { noteWords } from "../../../store/depot/replication-history.ts";
+import { depotProblem } from "../../../domain/config/plaintext.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { isAnswering, leastFree, showDepot, showRunning } from "../../views/show-depot.ts";
 import type { ArtifactRouteDeps } from "../artifact/artifact-deps.ts";
@@ -121,10 +122,12 @@ async function list({ pool, minCopies, now }: ArtifactRouteDeps): Promise<z.outp
 }
 
 async function addDepot(
-  { pool, now }: ArtifactRouteDeps,
+  { pool, now, plaintextHosts = [] }: ArtifactRouteDeps,
   body: z.output<typeof schemas.depotBody>,
   principal: Principal,
 ) {
+  const message = depotProblem(body, plaintextHosts);
+  if (message !== undefined) throw failure("invalid_request", { message });
   const changed = await transaction(pool, async (tx) => {
     if (!(await registerDepot(tx, body))) return false;
     const entry = { principal: principal.name, action: "depot.add", object: body.nodeId, outcome: "accepted" } as const;

@@ -154,11 +154,11 @@ export const addDepot: Action = {
       </label>
       <label>
         Control URL
-        <input name="controlUrl" {...TEXT} type="url" placeholder="http://depot-1:7701" />
+        <input name="controlUrl" {...TEXT} type="url" placeholder="https://depot-1:7701" />
       </label>
       <label>
         Read URL
-        <input name="readUrl" {...TEXT} type="url" placeholder="http://depot-1:7702" />
+        <input name="readUrl" {...TEXT} type="url" placeholder="https://depot-1:7702" />
       </label>
     </>
   ),

@@ -1,0 +1,57 @@
+/** In production, the server opens no unencrypted connection beyond loopback unless its configuration allows that. */
+import { pino } from "pino";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { parseServerConfig } from "../../../src/domain/config/server-config.ts";
+import { openShared } from "../../../src/server/load.ts";
+import { registerDepot } from "../../../src/store/depot/depots.ts";
+import { createTestDatabase, type TestDatabase } from "../../support/database.ts";
+import { mentioning } from "../../support/mentioning.ts";
+
+/** The resolver knows this as 127.0.0.1, but the server treats it like any other host name. */
+const REMOTE = "127.1";
+let database: TestDatabase;
+beforeAll(async () => {
+  vi.stubEnv("PGSSLMODE", "");
+  database = await createTestDatabase();
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await database.drop();
+});
+
+async function start(plaintextHosts: string[], nodes: object[] = []): Promise<void> {
+  const url = new URL(database.url);
+  [url.hostname, url.search] = [REMOTE, ""];
+  const file = {
+    ...(plaintextHosts.length > 0 && { plaintextHosts }),
+    server: { publicUrl: "https://fleet.example.com" },
+    secrets: { keyFile: import.meta.filename },
+    artifacts: { trustedRootFile: "/unused", stagingDir: "/unused" },
+    depots: { controlTokenFile: "/unused", readTokenFile: "/unused", nodes },
+    database: { url: url.href },
+  };
+  const parsed = parseServerConfig(JSON.stringify(file), "server.yaml", {});
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues));
+  await (await openShared(parsed.settings, pino({ enabled: false }), 1)).close();
+}
+
+test("a remote database without TLS is refused, unless its host is listed", async () => {
+  await expect(start([])).rejects.toMatchObject({
+    code: "database_unsupported",
+    message: mentioning("plaintextHosts"),
+  });
+  await expect(start([REMOTE])).resolves.toBeUndefined();
+});
+
+test("a registered depot without TLS is refused, unless its host is listed or the file gives it a new address", async () => {
+  const depot = (scheme: string) => ({
+    nodeId: "d",
+    zone: "",
+    controlUrl: `${scheme}://d:1`,
+    readUrl: `${scheme}://d:2`,
+  });
+  await registerDepot(database.pool, depot("http"));
+  await expect(start([REMOTE])).rejects.toMatchObject({ code: "config_invalid", message: mentioning("http://d:1") });
+  await expect(start([REMOTE, "d"])).resolves.toBeUndefined();
+  await expect(start([REMOTE], [depot("https")])).resolves.toBeUndefined();
+});
