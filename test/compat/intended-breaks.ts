@@ -4,6 +4,11 @@ import type { IntendedBreak } from "./support/intended.ts";
 export const INTENDED_BREAKS: readonly IntendedBreak[] = [
   { changelog: "`import --keep-secrets`", breaks: { commands: ["myrctl import --keep-secrets"] } },
   {
+    changelog: "`auth.oidc.requiredForTwoPerson: false`",
+    breaks: { files: ["myriarchd.auth.oidc.requiredForTwoPerson: default changed"] },
+  },
+  { changelog: "`plaintextHosts`", breaks: { files: ["myriarchd.temporal.tls: default changed"] } },
+  {
     changelog: "`onNoEvidence: hold`",
     breaks: {
       files: [

@@ -25,6 +25,7 @@ beforeAll(async () => {
   // Targets 40 to 49 are downloading, and 50 to 59 are in their health wait.
   await insertManyTargets(database.pool, 100);
   await database.pool.query("update agents set connected = true; update attempts set part = 'package'");
+  await database.pool.query("update waves set state = 'running', started_at = now() where k = 1");
 });
 afterAll(() => database.drop());
 
