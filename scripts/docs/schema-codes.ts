@@ -207,7 +207,7 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     "the fleet name pay-db belongs to team payments",
   ),
   reference_not_allowed: ofTeams(
-    "An object uses one that is neither its team's nor shared, or needs a shared change that is withheld.",
+    "An object uses one that is neither its team's nor shared, names an analysis provider that its team's list lacks, or needs a shared change that is withheld.",
     "the Blueprint cards belongs to team payments, so team shop may not use it",
   ),
   executor_not_allowed: ofTeams(

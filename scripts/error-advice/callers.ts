@@ -25,6 +25,10 @@ export const REQUESTS = {
     cause: "A new, deleted or revoked host presented a closed token.",
     advice: "Use another token, or run `myrctl tokens reopen NAME`.",
   },
+  credential_in_use: {
+    cause: "A second machine, such as a clone, presented a host's own credential.",
+    advice: "Enroll that machine with an open token. If it replaces the host, delete the old host instead.",
+  },
   token_watch_only: {
     cause: "A host tried to enroll with a watch-only token.",
     advice: "Use a token from `myrctl tokens create enrollment NAME`.",

@@ -56,6 +56,13 @@ export const ERRORS = {
     tell: "caller",
     says: (d: { name: string }) => `enrollment token ${d.name} is closed to new hosts; use another token, or reopen it`,
   },
+  credential_in_use: {
+    status: 403,
+    handling: "halt",
+    tell: "caller",
+    says: (d: { name: string }) =>
+      `this host credential of token ${d.name} serves another host or collector; run myriarch-updater enroll with an open token`,
+  },
   token_watch_only: {
     status: 403,
     handling: "halt",

@@ -4,6 +4,7 @@
  * installation.
  */
 import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
 import { readFile, readlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -16,7 +17,7 @@ import { myrctl } from "../support/myrctl.ts";
 import { answerTo, recordedAnswers } from "./support/answers.ts";
 import { exchange, secretOf } from "./support/credentials.ts";
 import { FILTER_ALL, readDelivery, untilDelivering, untilReporting, type Delivery } from "./support/delivery.ts";
-import { INSTALLED_HOST, WAITING_HOST } from "./support/enrolled-host.ts";
+import { INSTALLED_HOST, ownSecretFile, WAITING_HOST } from "./support/enrolled-host.ts";
 import { expectSameAnswer } from "./support/expect-intended.ts";
 import { AWAITING_USER, checksOf, targetsOf } from "./support/gate.ts";
 import { DEPARTED_HOST, POD, podRoot } from "./support/pod.ts";
@@ -188,9 +189,10 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
 
     test("connects hosts with the credential that enroll wrote", async () => {
       const { items } = await it.get<{ items: { id: string; usedBy: string[] }[] }>(
-        `/host-credentials?host=${WAITING_HOST}`,
+        `/host-credentials?host=${INSTALLED_HOST}`,
       );
-      expect(items.map(({ usedBy }) => usedBy.toSorted())).toEqual([[WAITING_HOST, INSTALLED_HOST]]);
+      const clones = existsSync(ownSecretFile(it.path, INSTALLED_HOST)) ? [] : [WAITING_HOST];
+      expect(items.map(({ usedBy }) => usedBy.toSorted())).toEqual([[...clones, INSTALLED_HOST]]);
       expect(await it.get(`/agents/${(await agentOn(it, INSTALLED_HOST, "collector"))?.uid}`)).toMatchObject({
         connected: true,
         credential: { hostCredentialId: items[0]?.id },

@@ -1,9 +1,10 @@
 /** Real supervisors with both transports, a server restart, cloned machines, and a revoked and replaced token. */
-import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
+import { copyFile, glob, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { startRealHost, type HostSoftware, type RealHost } from "../../src/demo/stage/real-host.ts";
+import { EXCHANGE_PATH } from "../../src/domain/agents/host-credential.ts";
 import { createApiToken } from "../../src/store/auth/tokens.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
@@ -20,12 +21,22 @@ type Options = { transport?: HostSoftware["transport"]; hostName?: string; token
 describe.skipIf(skipPeers() !== undefined)("real supervisors", () => {
   let peers: Peers;
   let server: InteropServer;
+  let adminToken: string;
   const hosts: RealHost[] = [];
 
   beforeAll(async () => {
     peers = await openPeers();
     // An HTTP agent gets its offers only when it polls, so a short heartbeat interval speeds up these tests.
     server = await startInteropServer({ agents: { heartbeatInterval: "5s" } });
+    const admin = await createApiToken(server.pool, {
+      name: "interop-admin",
+      owner: "interop",
+      role: "admin",
+      createdBy: "interop",
+      expiresAt: null,
+      at: new Date(),
+    });
+    adminToken = admin?.token ?? "";
   });
   afterEach(async () => {
     for (const host of hosts.splice(0)) {
@@ -138,25 +149,47 @@ describe.skipIf(skipPeers() !== undefined)("real supervisors", () => {
     },
   );
 
-  it("whose token is revoked are disconnected, and return with the same UID on the successor token", async () => {
-    const admin = await createApiToken(server.pool, {
-      name: "interop-admin",
-      owner: "interop",
-      role: "admin",
-      createdBy: "interop",
-      expiresAt: null,
-      at: new Date(),
-    });
-    const api = async (method: string, path: string, body?: object): Promise<Record<string, string>> => {
-      const headers = {
-        authorization: `Bearer ${admin?.token ?? ""}`,
-        ...(body !== undefined && { "content-type": "application/json" }),
-      };
-      const url = `${server.url}/api/v1/tokens/enrollment${path}`;
-      const answer = await fetch(url, { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) });
-      expect(answer.ok, await answer.clone().text()).toBe(true);
-      return (await answer.json()) as Record<string, string>;
+  async function call(token: string, method: string, path: string, body?: object): Promise<Record<string, string>> {
+    const headers = {
+      authorization: `Bearer ${token}`,
+      ...(body !== undefined && { "content-type": "application/json" }),
     };
+    const request = { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) };
+    const answer = await fetch(server.url + path, request);
+    expect(answer.ok, await answer.clone().text()).toBe(true);
+    return (await answer.json()) as Record<string, string>;
+  }
+  const api = (method: string, path: string, body?: object): Promise<Record<string, string>> =>
+    call(adminToken, method, `/api/v1/tokens/enrollment${path}`, body);
+
+  it("on a second machine are refused with a host's credential, and the host returns after losing its storage", async () => {
+    const { id, token = "" } = await api("POST", "", { name: "closing" });
+    const { secret = "" } = await call(token, "POST", EXCHANGE_PATH, { hostName: "owner" });
+    const tokenFile = join(server.dataDir, "host-secret");
+    await writeFile(tokenFile, secret, { mode: 0o600 });
+    await api("POST", `/${id}/close`);
+    const host = await start("owner", { tokenFile });
+    const { uid } = await collector("owner", "the collector", isWell);
+    await linked("owner", uid);
+
+    await start("second", { tokenFile });
+    const isRefused = async (): Promise<boolean> => {
+      for await (const log of glob(join(folderOf("second"), "**/supervisor.log")))
+        if ((await readFile(log, "utf8")).includes("serves another host")) return true;
+      return false;
+    };
+    await eventually("the second supervisor logs its refusal", isRefused, START_MS);
+
+    await host.updater.stop();
+    await collector("owner", "offline", (row) => !row.connected);
+    await rm(join(host.folder, "supervisor", "persistent_state.yaml"));
+    await start("owner", { tokenFile });
+    const next = await collector("owner", "back with a new UID", (row) => row.uid !== uid && isWell(row));
+    await linked("owner", next.uid);
+    expect(await server.agents("second")).toEqual([]);
+  });
+
+  it("whose token is revoked are disconnected, and return with the same UID on the successor token", async () => {
     const old = await api("POST", "", { name: "first" });
     const tokenFile = join(server.dataDir, "first-token");
     await writeFile(tokenFile, old["token"] ?? "", { mode: 0o600 });

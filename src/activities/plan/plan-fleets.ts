@@ -8,6 +8,8 @@ import { createLossExplainer, type ExplainLoss } from "../../domain/fleet/loss-c
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { fleets as fleetsOf, type Snapshot } from "../../domain/gitops/snapshot.ts";
 import { planFleet } from "../../domain/rollout/plan/plan.ts";
+import { findGainedTeams } from "../../domain/teams/credential-teams.ts";
+import { addCredentialTeams } from "../../store/auth/credential-teams.ts";
 import { readMissing } from "../../store/agent/agent-components.ts";
 import { appendAudits } from "../../store/auth/audit.ts";
 import { readChoices, readOpenDrops, unchangedFleets } from "../../store/fleet/choices.ts";
@@ -19,7 +21,13 @@ import { supersedeRollout } from "../../store/plan/plan-write.ts";
 import { lockFleet, type FleetRow } from "../../store/rollout/rollouts.ts";
 import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { readOpenAttempts, type OpenAttempt } from "../../store/plan/stray-targets.ts";
-import { putConfigs, readAgentsOf, readPlanAgents, writeUnassigned } from "../../store/fleet/desired-state.ts";
+import {
+  putConfigs,
+  readAgentsOf,
+  readPlanAgents,
+  writeUnassigned,
+  type PlanAgent,
+} from "../../store/fleet/desired-state.ts";
 import type { Configs } from "../../store/plan/baseline-states.ts";
 import { createIsolation, type Isolation, type PlanFailure } from "./isolate-fleets.ts";
 import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
@@ -62,9 +70,7 @@ export async function planAll(
 ): Promise<PlanReport> {
   const { pool } = deps;
   const opened = await readOpenAttempts(pool, scope?.hosts);
-  const agents = await (scope === undefined
-    ? readPlanAgents(pool)
-    : readAgentsOf(pool, { hosts: scope.hosts, fleets: [...scope.fleets] }));
+  const agents = await readAgents(deps, snapshot, scope);
   const assigned = assignAgents(snapshot, agents);
   const successors = findSuccessors(agents);
   const isolation = createIsolation(deps, assigned);
@@ -107,6 +113,17 @@ export async function planAll(
   await unassign(deps, context);
   await notifyNamesakes(deps, snapshot, agents, assigned);
   return report;
+}
+
+/** First gives credentials the teams that already have their hosts, so that further hosts can join those too. */
+async function readAgents({ pool, now }: PlanDeps, snapshot: Snapshot, scope?: PlanScope): Promise<PlanAgent[]> {
+  const read = (): Promise<PlanAgent[]> =>
+    scope === undefined ? readPlanAgents(pool) : readAgentsOf(pool, { hosts: scope.hosts, fleets: [...scope.fleets] });
+  const agents = await read();
+  const gained = findGainedTeams(snapshot, agents);
+  if (gained.length === 0) return agents;
+  await addCredentialTeams(pool, gained, now());
+  return read();
 }
 
 type PlanContext = Omit<InputContext, "now" | "drops"> & {

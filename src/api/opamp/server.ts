@@ -235,7 +235,7 @@ function createIdentity(
     findEarlierUid: createFindEarlierUid({ pool, registry, maskConfig, now }),
     onRenamed,
     credentials,
-    onClosedToken: (connection) => onRefused({ code: "token_closed", ...whoOf(connection) }),
+    onRefused: (connection, code) => onRefused({ code, ...whoOf(connection) }),
     onMoved: audited.moved,
     onTakenOver: (uid) => peers.took(uid),
   });

@@ -118,6 +118,7 @@ export const ACCESS = {
   "POST /tokens/enrollment/{id}/rotate": "admin",
   "POST /tokens/enrollment/{id}/close": "admin",
   "POST /tokens/enrollment/{id}/reopen": "admin",
+  "POST /tokens/enrollment/{id}/limit": "admin",
   "GET /tokens/enrollment/snippet": "viewer",
   "POST /tokens/enrollment/watch-snippet": "admin",
   "GET /tokens/certificates": "admin",

@@ -30,7 +30,7 @@ export const newEnrollmentToken = z.strictObject({
   labels: z.record(z.string().min(1).max(100), z.string().max(200)).default({}),
   fleets: fleetPatterns
     .optional()
-    .describe("Names or patterns of the fleets that its hosts can join. Omit for any fleet."),
+    .describe("Names or patterns of the fleets that its hosts can join. Omit for any fleet that has no team."),
   watchOnly: z
     .boolean()
     .optional()

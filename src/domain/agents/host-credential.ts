@@ -45,16 +45,18 @@ export type ExchangeFacts = {
   current: { host: string; tokenId: string; isRevoked: boolean } | undefined;
   /** True if one of the host's agents already uses the shared token. */
   isMember: boolean;
+  /** True if the host has a secret, even one that is unknown or belongs to another machine. */
+  hasSecret: boolean;
   shared: boolean;
 };
 /** `host` is the existing host identity that the new secret takes over, or undefined for a new identity. */
 export type Exchange = { do: "keep" | "refuse" } | { do: "issue"; host: string | undefined };
 
-export function decideExchange({ token, current, isMember, shared }: ExchangeFacts): Exchange {
+/** A closed token only replaces a valid secret. Viewers can read UIDs, so membership is no proof of being that host. */
+export function decideExchange({ token, current, isMember, hasSecret, shared }: ExchangeFacts): Exchange {
   const isRelated = !shared && current !== undefined && [token.id, ...token.succeeds].includes(current.tokenId);
   const own = isRelated ? current : undefined;
-  const isEnrolled = own === undefined ? isMember : !own.isRevoked;
-  if (token.isClosed && !isEnrolled) return { do: "refuse" };
+  if (token.isClosed && own?.isRevoked !== false) return { do: isMember && (shared || !hasSecret) ? "keep" : "refuse" };
   if (shared || (own?.tokenId === token.id && !own.isRevoked)) return { do: "keep" };
   return { do: "issue", host: own?.host };
 }

@@ -33,6 +33,7 @@ const team = z.strictObject({
   folders: z.array(folder).min(1, "must name at least one folder"),
   fleets: fleetPatterns,
   destinations: z.array(destination).max(200).optional(),
+  analysisProviders: z.array(z.string().regex(NAME, "must be a name in analysis.providers")).max(50).optional(),
   // The `folders` and `hosts` rules protect other teams, so they cannot be relaxed for a single team.
   warnOnly: z.array(z.enum(RULES).exclude(["folders", "hosts"])).default([]),
 });

@@ -22,9 +22,20 @@ export type FleetAgent = {
   credentialLabels: Record<string, string>;
   /** The fleets that its enrollment token or client certificate is limited to. */
   credentialFleets?: FleetLimit;
+  /** Without such a limit, the teams whose fleets it can join. Absent for a sample agent, which can join any. */
+  credentialTeams?: readonly string[];
+  /** Set if the host has a credential of its own. */
+  hostCredential?: string | null;
+  /** The fleet that the last plan gave it. */
+  plannedFleet?: string | null;
   attributes: Record<string, unknown>;
-  /** Absent means live. Only live agents can contest a host name. */
+  /** Absent means live. */
   live?: boolean;
+  lastSeenAt?: Date;
+  /** Since when it has been a collector with this host name. Null if an earlier release registered it. */
+  namedAt?: Date | null;
+  /** All collectors with this host name, if there are several. */
+  namesakes?: readonly FleetAgent[];
   /** Absent for a sample agent. */
   counting?: CountingFacts;
 };

@@ -2,10 +2,11 @@
 import type { Fleet } from "../gitops/kinds.ts";
 import type { InventoryEntry } from "../gitops/kinds/inventory.ts";
 import { fleets, inventories, type Objects } from "../gitops/snapshot.ts";
+import { mayJoin, missingTeam } from "../teams/credential-teams.ts";
 import type { FleetAgent } from "./agent.ts";
+import { findDenied } from "./entry-holders.ts";
 import { byPriority, winningTeam } from "./fleet-order.ts";
 import { matches } from "./selector.ts";
-import { isWithin } from "./fleet-patterns.ts";
 
 export type { FleetAgent } from "./agent.ts";
 export type Assignment = {
@@ -19,7 +20,7 @@ export type Identity = {
   /** The merged labels. Inventory labels override credential labels, which override the agent's attributes. */
   labels: Record<string, string>;
   entry: InventoryEntry | undefined;
-  /** Set when the inventory knows the host but another live agent claims it too. */
+  /** Set when the inventory knows the host but another agent claims it too. */
   conflict: string | undefined;
   /** Set if the entry counts only in this team's fleets. */
   team?: string;
@@ -55,26 +56,57 @@ export function identifier(snapshot: Objects, agents: readonly FleetAgent[]): (a
   };
 }
 
+/** The entry that names this agent, even if another machine holds it. */
+export const entryFor = (snapshot: Objects, agent: FleetAgent): InventoryEntry | undefined =>
+  listedFor(snapshot, agent)?.entry;
+
+function listedFor(snapshot: Objects, agent: FleetAgent): Listed | undefined {
+  const listed = entriesOf(snapshot).get(fold(agent.hostName));
+  return listed !== undefined && isPinned(listed.entry, agent) ? listed : undefined;
+}
+
+type Contest = { live: string[]; denied: Map<string, FleetAgent> };
+/** A message names at most this many other claimants. */
+const MAX_NAMED = 10;
+
 function inventoryLookup(
   snapshot: Objects,
   agents: readonly FleetAgent[],
 ): (agent: FleetAgent) => { listed?: Listed; conflict?: string } {
-  const entries = entriesOf(snapshot);
-  const claimants = new Map<string, string[]>();
-  for (const agent of agents) {
-    const host = fold(agent.hostName);
-    const listed = entries.get(host);
-    if (listed === undefined || agent.live === false || !isPinned(listed.entry, agent)) continue;
-    claimants.set(host, [...(claimants.get(host) ?? []), agent.uid]);
-  }
+  const claimants = Map.groupBy(agents, (agent) => listedFor(snapshot, agent));
+  const contests = new Map<Listed, Contest>();
+  let find: Finder | undefined;
   return (agent) => {
-    const listed = entries.get(fold(agent.hostName));
-    if (listed === undefined || !isPinned(listed.entry, agent)) return {};
-    const others = (claimants.get(fold(agent.hostName)) ?? []).filter((uid) => uid !== agent.uid);
+    const listed = listedFor(snapshot, agent);
+    if (listed === undefined) return {};
+    const named = agent.namesakes ?? claimants.get(listed) ?? [];
+    if (named.length < 2) return { listed };
+    const contest = contests.get(listed) ?? contestOf((find ??= finder(snapshot)), listed, named);
+    contests.set(listed, contest);
+    const holder = contest.denied.get(agent.uid);
+    if (holder !== undefined)
+      return {
+        conflict: `the inventory entry of ${agent.hostName} stays with ${holder.uid}, which had the name first`,
+      };
+    const others = contest.live.slice(0, MAX_NAMED).filter((uid) => uid !== agent.uid);
     if (others.length === 0 || agent.live === false) return { listed };
-    // Both keep the entry, or one host could change the other's configuration by reporting its name.
     return { listed, conflict: `the host name ${agent.hostName} is also claimed by ${others.join(", ")}` };
   };
+}
+
+function contestOf(find: Finder, listed: Listed, named: readonly FleetAgent[]): Contest {
+  const claimants = named.filter((it) => isPinned(listed.entry, it));
+  const live = claimants.filter((it) => it.live !== false).map(({ uid }) => uid);
+  // A pin says who gets the entry.
+  if (listed.entry.credential !== undefined) return { live, denied: new Map() };
+  const fleetOf = (agent: FleetAgent): Fleet | undefined => candidatesOf(find, agent, listed).winners[0];
+  // A team's entry has no effect on other hosts, so they cannot keep it from the team's own.
+  const rivals = claimants.filter((it) => listed.team === undefined || fleetOf(it)?.team === listed.team);
+  const denied = findDenied(rivals, (newcomer, holder) => {
+    const fleet = fleetOf(holder);
+    return fleet === undefined || mayJoin(newcomer, fleet);
+  });
+  return { live, denied };
 }
 
 const entryMaps = new WeakMap<Objects["objects"], Map<string, Listed>>();
@@ -95,8 +127,8 @@ function entriesOf(snapshot: Objects): Map<string, Listed> {
 const fold = (host: string): string => host.toLowerCase();
 
 /**
- * A pinned entry applies to one agent, or to one credential and its successors by rotation. An unpinned one applies to
- * any agent with the host name.
+ * A pinned entry applies to one agent, or to one credential and its successors by rotation. Any agent with the
+ * host name can claim an unpinned one.
  */
 function isPinned(entry: InventoryEntry, agent: FleetAgent): boolean {
   if (entry.instanceUid !== undefined && entry.instanceUid.toLowerCase() !== agent.uid.toLowerCase()) return false;
@@ -164,7 +196,7 @@ function candidatesOf(find: Finder, agent: FleetAgent, listed: Listed | undefine
   const isListedBy = ({ team }: Fleet): boolean => listed?.team !== undefined && team === listed.team;
   const [byCommon, byEntry] = [find(common), common === labels ? [] : find(labels).filter(isListedBy)];
   const matching = [...byCommon.filter((fleet) => !isListedBy(fleet)), ...byEntry].toSorted(byPriority);
-  const allowed = matching.filter(({ name }) => isWithin(agent.credentialFleets ?? null, name));
+  const allowed = matching.filter((fleet) => mayJoin(agent, fleet));
   const ranksIn = (some: Fleet[], team: Fleet["team"], seen: Labels): number[] =>
     some
       .flatMap((fleet) => (fleet.team === team ? (fleet.claims ?? []) : []))
@@ -179,6 +211,13 @@ function candidatesOf(find: Finder, agent: FleetAgent, listed: Listed | undefine
   return { matching, allowed, winners: allowed.filter(({ team }) => team === winner) };
 }
 
+function limitText(agent: FleetAgent, refused: Fleet): string {
+  const team = missingTeam(agent, refused);
+  return team === undefined
+    ? `its credential is limited to ${agent.credentialFleets?.join(", ") || "no fleet"}`
+    : `its credential does not belong to team ${team}, and needs a fleet limit that includes ${refused.name}`;
+}
+
 function assign(
   agent: FleetAgent,
   { matching, allowed, winners }: Candidates,
@@ -186,10 +225,7 @@ function assign(
 ): Assignment {
   const because = conflict === undefined ? "" : `; ${conflict}`;
   const [first, ...rest] = winners;
-  const limited =
-    allowed[0] === matching[0]
-      ? ""
-      : `; its credential is limited to ${agent.credentialFleets?.join(", ") || "no fleet"}`;
+  const limited = matching[0] === undefined || allowed[0] === matching[0] ? "" : `; ${limitText(agent, matching[0])}`;
   if (first === undefined && matching[0] !== undefined)
     return { fleet: null, reason: `cannot join fleet ${matching[0].name}${limited}${because}`, tiedWith: [] };
   if (first === undefined) return { fleet: null, reason: `no fleet's selector matches${because}`, tiedWith: [] };

@@ -87,7 +87,7 @@ describe("assigning", () => {
     expect(identifier(snapshot(entry), [one])(one).labels["is"]).toBe(label);
   });
 
-  test("if two live agents claim a host name, both keep the inventory entry; an agent that is not live causes no conflict", () => {
+  test("if two live agents with one token claim a host name, both keep the inventory entry; an agent that is not live causes no conflict", () => {
     const objects = snapshot(git("Inventory", "i", "{entries: [{host: web, labels: {is: x}}]}"));
     const [a, b] = [agent("a", { hostName: "web" }), agent("b", { hostName: "WEB" })];
     const both = identifier(objects, [a, b]);

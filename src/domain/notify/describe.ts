@@ -63,7 +63,7 @@ const RULES: Rules = {
   }),
   host_name_conflict: ({ fleet, hostName }) => ({
     title: `Several connected collectors claim the inventory entry of ${hostName}, in fleet ${fleet}`,
-    todo: "Each gets the entry's labels and parameters. Give each its own host name, or pin the entry to a credential.",
+    todo: "The entry stays with the collectors whose credential had the name first. Give each machine its own host name, or pin the entry.",
     path: `/#/fleets/${fleet}`,
   }),
   gates_weakened: ({ commit, author, count, gates }) => ({

@@ -255,3 +255,17 @@ describe("destinations", () => {
     expect(stateOf(applied, A).rendering).toContain(parameters.endpoint);
   });
 });
+
+test.each<[string, string, string[] | undefined, string[]]>([
+  ["a team that lists no provider", "a", undefined, ["a"]],
+  ["a team that lists another provider", "a", ["a-metrics"], ["a"]],
+  ["a team that lists the provider", "a", ["metrics"], []],
+  ["a shared folder", "shared", undefined, []],
+])("an analysis check in a policy of %s", (_, folder, analysisProviders, withheld) => {
+  const analysis = [{ name: "up", provider: "metrics", query: "up", condition: "result == 1" }];
+  const policy = inFolder(folder, "RolloutPolicy", "checked", { waves: [{ name: "first", upTo: 1, analysis }] });
+  const teams = OWNERSHIP.teams.map((it): Team => (it.name === "a" ? { ...it, analysisProviders } : it));
+  const applied = play([START, [...START, policy]], { ...OWNERSHIP, teams });
+  expect(applied.withheld.map(({ team }) => team)).toEqual(withheld);
+  expect(applied.objects.some(({ name }) => name === "checked")).toBe(withheld.length === 0);
+});

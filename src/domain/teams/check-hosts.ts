@@ -1,7 +1,7 @@
 /**
  * Checks that a team's files affect only its own hosts. Claims already prevent most moves, and this check reports them.
  */
-import { assignAgents, identifier, type FleetAgent } from "../fleet/assign.ts";
+import { assignAgents, entryFor, type FleetAgent } from "../fleet/assign.ts";
 import { yieldsTo } from "../fleet/fleet-order.ts";
 import type { Fleet, GitObject } from "../gitops/kinds.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
@@ -116,8 +116,7 @@ function reportTaking(group: readonly Taking[], { applied, proposed }: HostCheck
  * expects an effect.
  */
 function checkEntries({ applied, proposed, agents }: HostCheck, was: FleetOf, is: FleetOf): Violation[] {
-  const identify = identifier({ objects: proposed.map(withoutClaims) }, agents);
-  const hosts = Map.groupBy(agents, (agent) => identify(agent).entry);
+  const hosts = Map.groupBy(agents, (agent) => entryFor({ objects: proposed }, agent));
   const known = new Set(
     inventories({ objects: applied }).flatMap(({ team, spec, displacedEntries = [] }) =>
       [...spec.entries, ...displacedEntries].map((it) => canonicalJson([team ?? null, it])),

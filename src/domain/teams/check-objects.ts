@@ -20,6 +20,7 @@ export function checkObjects(ownership: Ownership, objects: readonly GitObject[]
         : [
             ...checkName(ownership, object, owner),
             ...checkReferences(ownership, object, owner, find),
+            ...checkProviders(ownership, object, owner),
             ...checkExecutor(object, owner),
           ];
     return findings.map((finding) => ({ ...finding, owner, object }));
@@ -60,6 +61,21 @@ function checkReferences(ownership: Ownership, object: GitObject, owner: string,
     const message = `the ${kind} ${name} belongs to ${ownerText(other)}, so ${ownerText(owner)} may not use it`;
     return [{ rule: "references", path, message, hint: "use your own, or move it to a shared folder" }];
   });
+}
+
+/** A query can read every series of its provider, and the rollout shows the result. */
+function checkProviders(ownership: Ownership, object: GitObject, owner: string): Finding[] {
+  if (object.kind !== "RolloutPolicy" || owner === SHARED) return [];
+  const allowed = findTeam(ownership, owner)?.analysisProviders ?? [];
+  return object.spec.waves.flatMap(({ analysis = [] }, k) =>
+    analysis.flatMap(({ provider }, index): Finding[] => {
+      if (allowed.includes(provider)) return [];
+      const path = ["spec", "waves", k, "analysis", index, "provider"];
+      const message = `${ownerText(owner)} may not query the analysis provider ${provider}`;
+      const hint = "use a shared policy, or ask the server's owner to add it to the team's analysisProviders";
+      return [{ rule: "references", path, message, hint }];
+    }),
+  );
 }
 
 /**

@@ -14,6 +14,8 @@ export type Team = {
   fleets: readonly string[];
   /** If absent, any destination is allowed. */
   destinations?: readonly string[] | undefined;
+  /** The analysis providers that its policies may query. If absent, none. */
+  analysisProviders?: readonly string[] | undefined;
   warnOnly: readonly Rule[];
 };
 export type Ownership = { teams: readonly Team[]; sharedFolders: readonly string[]; warnOnly: readonly Rule[] };

@@ -204,11 +204,13 @@ const UPSERT = (() => {
   const names = WRITTEN.map(([name]) => name);
   const values = names.map((name) => ARRAYS[name] ?? `r.${name}`);
   const changes = names.slice(1).map((name) => `${name} = ${SPECIAL[name] ?? `excluded.${name}`}`);
-  return `insert into agents (${names.join(", ")}, replica, changed_at, first_seen_at, drift_due, unhealthy_since)
+  return `insert into agents (${names.join(", ")}, replica, changed_at, first_seen_at, drift_due, unhealthy_since, named_at)
     select ${values.join(", ")}, $${names.length + 1}::text, $${names.length + 2}::timestamptz, r.last_seen_at,
-      r.effective_config is not null, case when not r.healthy then r.last_seen_at end
+      r.effective_config is not null, case when not r.healthy then r.last_seen_at end, r.last_seen_at
     from unnest(${WRITTEN.map(([, type], i) => `$${i + 1}::${type}[]`).join(", ")}) as r(${names.join(", ")})
     on conflict (uid) do update set ${changes.join(", ")}, changed_at = excluded.changed_at,
+      named_at = case when lower(agents.host_name) = lower(excluded.host_name) and agents.kind = excluded.kind
+        then agents.named_at else excluded.named_at end,
       ${unhealthySince("agents", "excluded.healthy", "excluded.last_seen_at")},
       ${["hash", "at", "by"].map((it) => `sent_config_${it} = case when not ${HAS_LOST_CONFIG} then agents.sent_config_${it} end`).join(", ")},
       drift_due = agents.drift_due or excluded.drift_due or (excluded.remote_config_status = 1

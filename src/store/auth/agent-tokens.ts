@@ -1,14 +1,24 @@
-/** Finds the enrollment tokens of agents, and the tokens that those replaced by rotation. */
+/** Finds the enrollment tokens of agents, the tokens that those replaced by rotation, and their teams. */
 import type { FleetAgent, TokenName } from "../../domain/fleet/agent.ts";
 import type { Db } from "../database.ts";
+import { readCredentialTeams } from "./credential-teams.ts";
 
-type TokenFacts = Pick<FleetAgent, "credentialName" | "earlierTokens">;
+type TokenFacts = Pick<FleetAgent, "credentialName" | "earlierTokens" | "credentialTeams">;
 
 /** Adds the facts to the given rows. Each token's predecessors are read once, however many agents share it. */
 export async function withTokens<T extends { credential: string }>(db: Db, agents: T[]): Promise<(T & TokenFacts)[]> {
-  const credentials = new Set(agents.map(({ credential }) => credential));
-  const found = credentials.size === 0 ? undefined : await readTokens(db, [...credentials]);
-  return agents.map((agent) => Object.assign(agent, found?.get(agent.credential)));
+  const credentials = [...new Set(agents.map(({ credential }) => credential))];
+  if (credentials.length === 0) return [];
+  const tokens = await readTokens(db, credentials);
+  const lineOf = (own: string): string[] => [own, ...(tokens.get(own)?.earlierTokens ?? []).map((it) => it.credential)];
+  const teams = await readCredentialTeams(db, credentials.flatMap(lineOf));
+  const found = new Map(
+    credentials.map((it): [string, TokenFacts] => [
+      it,
+      { ...tokens.get(it), credentialTeams: lineOf(it).flatMap((one) => teams.get(one) ?? []) },
+    ]),
+  );
+  return agents.map((agent) => Object.assign(agent, found.get(agent.credential)));
 }
 
 /** Returns a lookup of the credentials that each of these succeeds. */

@@ -52,16 +52,17 @@ export async function findEnrollments(
   return new Map(rows.map(({ hash, ...row }) => [hash, row]));
 }
 
-/** Returns the given enrollment tokens that are no longer valid. */
+/** Returns the given enrollment tokens that are no longer valid, or closed to new hosts. */
 export async function endedEnrollments(
   db: Db,
   ids: readonly string[],
   now: Date,
-): Promise<Map<string, "revoked" | "expired">> {
-  const { rows } = await db.query<{ id: string; how: "revoked" | "expired" }>(
-    `select asked.id, case when t.id is null or t.revoked_at is not null then 'revoked' else 'expired' end as how
+): Promise<Map<string, "revoked" | "expired" | "closed">> {
+  const { rows } = await db.query<{ id: string; how: "revoked" | "expired" | "closed" }>(
+    `select asked.id, case when t.id is null or t.revoked_at is not null then 'revoked'
+         when t.expires_at <= $2 then 'expired' else 'closed' end as how
      from unnest($1::uuid[]) as asked(id) left join enrollment_tokens t using (id)
-     where t.id is null or t.revoked_at is not null or t.expires_at <= $2`,
+     where t.id is null or t.revoked_at is not null or t.expires_at <= $2 or t.closed_at is not null`,
     [ids, now],
   );
   return new Map(rows.map(({ id, how }) => [id, how]));

@@ -1,4 +1,4 @@
-/** Tracks which hosts use an enrollment token, and closes a token to new hosts. */
+/** Tracks which hosts use an enrollment token, closes a token to new hosts, and limits it to fleets. */
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 
@@ -18,24 +18,38 @@ export async function setTokenClosed(
     await tx.query(
       `with recursive line as (select $1::uuid as id union select successor_of from line join enrollment_tokens using (id))
        insert into token_members (uid, credential)
-       select uid, credential from agents join line on credential = 'token:' || line.id::text
-        where host_credential is null on conflict do nothing`,
+       select member, credential from agents join line on credential = 'token:' || line.id::text,
+           unnest(array[uid, case kind when 'updater' then collector_uid end]) as member
+        where host_credential is null and member is not null on conflict do nothing`,
       [id],
     );
   await notify(tx, CHANNELS.credentials);
   return rows[0];
 }
 
+/** Undefined if there is no such token. A watch-only token is not changed. */
+export async function setTokenFleets(
+  tx: Db,
+  id: string,
+  fleets: readonly string[],
+): Promise<{ name: string; watchOnly: boolean; changed: boolean } | undefined> {
+  const { rows } = await tx.query<{ name: string; watchOnly: boolean; changed: boolean }>(
+    `with changed as (update enrollment_tokens set fleets = $2
+         where id = $1 and not watch_only and fleets is distinct from $2::text[] returning id)
+     select name, watch_only as "watchOnly", exists (select from changed) as changed from enrollment_tokens where id = $1`,
+    [id, fleets],
+  );
+  return rows[0];
+}
+
 /**
  * For each UID, the shared tokens (`token:<id>`) that it is known to use. A collector that has not registered yet is
- * known through its updater.
+ * known only if its updater had named it when the token was closed.
  */
 export async function readMemberships(db: Db, uids: readonly string[]): Promise<Map<string, string[]>> {
   const { rows } = await db.query<{ uid: string; credentials: string[] }>(
     `select k.uid, array(select credential from token_members where uid = k.uid
-         union select credential from agents where uid = k.uid
-         union select credential from agents where collector_uid = k.uid and kind = 'updater' and host_credential is null
-       ) as credentials
+         union select credential from agents where uid = k.uid) as credentials
        from unnest($1::uuid[]) as k(uid)
       where not exists (select from agents where uid = k.uid and host_credential is not null)`,
     [uids],

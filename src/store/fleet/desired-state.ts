@@ -10,6 +10,7 @@ import type { BeforeCounting } from "../../domain/data-flow/services/support.ts"
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import { CLAIM_COLUMNS, withNamesakes } from "../agent/namesakes.ts";
 import { withTokens } from "../auth/agent-tokens.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
@@ -63,8 +64,8 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
   const { rows } = await db.query<Omit<PlanAgent, "counting"> & CountingRow>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
         ${credentialFleets("a.credential")} as "credentialFleets",
-        a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
-        a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
+        a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, ${CLAIM_COLUMNS},
+        a.first_seen_at as "firstSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
         ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData", ${LISTENER_CREDENTIAL} as listener,
         a.previous_version as "previousVersion", encode(a.previous_components_hash, 'hex') as "previousHash",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
@@ -73,10 +74,11 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
     values,
   );
   const countingOf = await readCountingFacts(db, rows);
-  return (await withTokens(db, rows)).map((row) => {
+  const agents = (await withTokens(db, rows)).map((row) => {
     const { listener: _listener, previousVersion: _version, previousHash: _hash, ...agent } = row;
     return Object.assign(agent, { counting: countingOf(row) });
   });
+  return withNamesakes(agents);
 }
 
 /** The hosts of these fleets, according to the last plan. */

@@ -21,7 +21,10 @@ export async function pruneTokens(pool: Pool, before: Date): Promise<void> {
     const { rows } = await tx.query<{ id: string }>(`${UNUSED} order by id for update of t`, [before]);
     for (const { id } of rows) {
       await tx.query("delete from token_members where credential = $1", [`token:${id}`]);
+      await tx.query("delete from credential_teams where credential = $1", [`token:${id}`]);
       await tx.query("delete from enrollment_tokens where id = $1", [id]);
     }
+    if (rows.length > 0)
+      await tx.query("delete from host_agents m where not exists (select from host_credentials where host = m.host)");
   });
 }

@@ -3,6 +3,7 @@ import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { HostAttempt } from "../../domain/explain/explain-walk.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
 import { withTokens } from "../auth/agent-tokens.ts";
+import { CLAIM_COLUMNS } from "../agent/namesakes.ts";
 import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 import { SHOWN_STATE } from "../rollout/rollouts.ts";
@@ -47,10 +48,10 @@ export async function readNamesakes(db: Db, uid: string): Promise<FleetAgent[]> 
   const { rows } = await db.query<FleetAgent>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
         ${credentialFleets("a.credential")} as "credentialFleets",
-        a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live
+        a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, ${CLAIM_COLUMNS}
        from agents a
       where a.kind = 'collector' and lower(a.host_name) = (select lower(b.host_name) from agents b where b.uid = $1)
-      order by (a.uid = $1) desc limit $2`,
+      order by (a.uid = $1) desc, a.named_at nulls first limit $2`,
     [uid, MAX_NAMESAKES],
   );
   return withTokens(db, rows);

@@ -46,6 +46,8 @@ export async function obtainCredential(request: CredentialRequest): Promise<Obta
     throw failed(error.message);
   });
   const { data } = exchangeResponse.safeParse(body);
+  if (status === 200 && data?.secret === null && !shared && current === undefined)
+    return { secret: token, mustStay: false, note: "Warning: the token is closed, so this host keeps sharing it." };
   if (status === 200 && data !== undefined)
     return data.secret === null
       ? { secret: current ?? token, mustStay: false }

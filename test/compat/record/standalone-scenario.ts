@@ -15,11 +15,11 @@
  * The files `*-scenario.ts` add credentials, an ephemeral fleet, teams, fleets with traffic, data flow checks, deleted
  * workflows, watched hosts, and fleets with and without the gate and counting.
  */
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { editYaml, openDemoRepository, type DemoRepository } from "../../../src/demo/stage/repository.ts";
 import { writeYaml } from "../../../src/embedded/files.ts";
-import { INSTALLED_HOST, startEnrolledHost, WAITING_HOST } from "../support/enrolled-host.ts";
+import { INSTALLED_HOST, ownSecretFile, startEnrolledHost, WAITING_HOST } from "../support/enrolled-host.ts";
 import type { OnEnd } from "../support/installation.ts";
 import {
   agentOn,
@@ -107,6 +107,7 @@ export async function playStandaloneScenario(it: Standalone, repository: DemoRep
   const hosts = await writeSimulatorScenarios(join(it.path, "sim"));
   const [, offline] = await Promise.all([startSimulator(it, "online", onEnd), startSimulator(it, "offline", onEnd)]);
   await untilEqual(async () => (await agentsOf(it)).length, 2 * hosts);
+  await control(it, "tokens limit standalone --fleet *");
   await commit("Every fleet runs 0.161.0", async (work) => {
     await writeFleets(work, false);
     await writeTeamFleets(work);
@@ -163,6 +164,9 @@ async function playBlocked(it: Standalone, commit: Commit): Promise<void> {
 async function playFirstInstalls(it: Standalone, onEnd: OnEnd): Promise<void> {
   console.log("Enroll a host");
   await recordEnrollment(it);
+  const token = (await readFile(join(it.path, "data/enroll/token"), "utf8")).trim();
+  const { body } = await it.request("/v1/opamp/credential", token, { hostName: INSTALLED_HOST });
+  await writeFile(ownSecretFile(it.path, INSTALLED_HOST), (body as { secret: string }).secret, { mode: 0o600 });
   const updater = await startEnrolledHost(it.path, INSTALLED_HOST, it.url);
   onEnd(() => updater.stop());
   await untilEqual(async () => (await agentOn(it, WAITING_HOST, "updater"))?.firstInstall?.state, "frozen");

@@ -1,7 +1,9 @@
 /** Runs this checkout's updater on the files that a release's `enroll` wrote, without root and systemd. */
+import { existsSync } from "node:fs";
 import { cp, glob, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
+import { PATHS } from "../../../src/domain/agents/enrollment-snippet.ts";
 import { demoSoftware, FIRST_VERSION } from "../../../src/demo/stage/real-host.ts";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 import { programPath, startProgram, type Program } from "../../../src/embedded/program.ts";
@@ -14,12 +16,16 @@ export const INSTALLED_HOST = "installed-1";
 /** How long a host's program may take to start on a busy machine. */
 export const READY_MS = 240_000;
 
+/** The secret of a host that does not use the one in `enrolled`. Up to 0.6.0, both hosts used that one. */
+export const ownSecretFile = (folder: string, name: string): string => join(folder, "tokens", name);
+
 /** `hosts/NAME` in `folder` stands for the host's root directory. Its `etc` is copied from `enrolled` at each start. */
 export async function startEnrolledHost(folder: string, name: string, serverUrl: string): Promise<Program> {
   const root = join(folder, "hosts", name);
   await cp(join(folder, "enrolled/etc"), join(root, "etc"), { recursive: true, verbatimSymlinks: true });
   await mkdir(join(root, "var/lib/opampsupervisor"), { recursive: true });
   await relocate(root, serverUrl);
+  if (existsSync(ownSecretFile(folder, name))) await replaceSecret(root, ownSecretFile(folder, name));
 
   const updater = join(root, "etc/myriarch/updater.yaml");
   const supervisor = join(root, "etc/opampsupervisor/config.yaml");
@@ -42,6 +48,12 @@ export async function startEnrolledHost(folder: string, name: string, serverUrl:
     readyMs: READY_MS,
     env: parseEnv(await readFile(join(root, "etc/opampsupervisor/myriarch.env"), "utf8")) as Record<string, string>,
   });
+}
+
+async function replaceSecret(root: string, secretFile: string): Promise<void> {
+  const secret = await readFile(secretFile, "utf8");
+  for (const file of [PATHS.token, PATHS.environment].map((path) => join(root, path)))
+    await writeFile(file, (await readFile(file, "utf8")).replace(/myr_host_[\w-]+/, secret));
 }
 
 async function relocate(root: string, serverUrl: string): Promise<void> {

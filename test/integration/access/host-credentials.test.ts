@@ -120,6 +120,15 @@ async function connect(...args: Parameters<typeof start>) {
   await rowHas(agent.uid, "connected", true);
   return agent;
 }
+/** Two machines with one credential, as releases up to 0.6.0 admitted them. */
+async function connectClones(secret: string) {
+  const uids = [newUid(), newUid()] as const;
+  await world.pool.query(
+    "insert into host_agents select host, unnest($2::uuid[]), 'collector', now() from host_credentials where hash = $1",
+    [hashSecret(secret), uids],
+  );
+  return Promise.all([connect("clone-1", secret, { uid: uids[0] }), connect("clone-2", secret, { uid: uids[1] })]);
+}
 async function disconnect(...uids: string[]): Promise<void> {
   await stopAgents();
   for (const uid of uids) await rowHas(uid, "connected", false);
@@ -239,6 +248,78 @@ it("lets forgotten hosts of a closed token return, but no new or deleted ones", 
   waiting.report({ health: health(true) });
   await rowHas(waiting.uid, "host_name", "waiting");
   await connect("new", token);
+});
+
+it("admits no second machine with a host's credential, until that machine enrolls itself", async () => {
+  const { token } = await newToken("copied");
+  const own = await obtain("original", token);
+  const original = await connect("original", own);
+  await connect("original", own, { updaterOf: original.uid });
+  const copy = start("copy", own);
+  const others = [start("copy", own, { updaterOf: copy.uid }), start("copy-2", own, { transport: "http" })];
+  await Promise.all([copy, ...others].map((it) => it.gets("errorResponse")));
+  await disconnect(original.uid);
+  // The original's place is kept while it is offline.
+  await start("copy", own, { uid: copy.uid }).gets("errorResponse");
+  for (const { uid } of [copy, ...others]) expect(await agentRow(world.pool, uid)).toBeUndefined();
+
+  expect(await obtain("renamed", token, { current: own, uid: original.uid })).toBe(own);
+  const next = await obtain("copy", token, { current: own, uid: copy.uid });
+  await Promise.all([connect("copy", next, { uid: copy.uid }), connect("renamed", own, { uid: original.uid })]);
+});
+
+it("admits one of several machines that connect at once with one credential", async () => {
+  const own = await obtain("built", (await newToken("racing")).token);
+  const racing = ["race-1", "race-2", "race-3"].map((name) => start(name, own));
+  const refused = () => racing.filter(({ received }) => received.some((it) => it.errorResponse !== undefined));
+  await eventually("two are refused", () => refused().length === 2);
+  const winner = racing.find((it) => !refused().includes(it));
+  await rowHas(winner?.uid ?? "", "connected", true);
+  expect((await world.pool.query("select from agents where host_name like 'race-%'")).rowCount).toBe(1);
+});
+
+it("serves a second collector on the host, and with a closed token only one that replaces the first", async () => {
+  const { token } = await newToken("twice");
+  const own = await obtain("twice", token);
+  const [first, second] = [await connect("twice", own), await connect("twice", own)];
+  await json("tokens close twice");
+  await start("twice", own).gets("errorResponse");
+  await disconnect(first.uid, second.uid);
+
+  const [reinstalled, kept] = await Promise.all([connect("twice", own), connect("twice", own, { uid: second.uid })]);
+  await start("twice", own, { uid: first.uid }).gets("errorResponse");
+  kept.report({ agentDescription: description({ "service.name": "otelcol-contrib" }, { "host.name": "elsewhere" }) });
+  await kept.gets("errorResponse");
+  expect(await rowHas(kept.uid, "connected", false)).toMatchObject({ host_name: "twice" });
+  expect(await agentRow(world.pool, reinstalled.uid)).toMatchObject({ connected: true });
+});
+
+it("issues no credential for a closed token, and admits no collector that a member names afterward", async () => {
+  const { token } = await newToken("shut");
+  const own = await obtain("shut-own", token);
+  const [named, later] = [newUid(), newUid()];
+  const [member, updater] = [await connect("shut", token), await connect("shut-2", token, { updaterOf: named })];
+  await json("tokens close shut");
+  const next = await json("tokens rotate shut");
+  for (const closed of [token, next.token]) expect(await obtain("shut", closed, { uid: member.uid })).toBe(closed);
+  await expect(obtain("shut", token, { uid: member.uid, current: "myr_host_lost" })).rejects.toThrow("closed");
+  await connect("shut-own", await obtain("shut-own", next.token, { current: own }));
+
+  await disconnect(updater.uid);
+  await connect("shut-2", token, { uid: updater.uid, updaterOf: later });
+  await start("shut-3", token, { uid: later }).gets("errorResponse");
+  await connect("shut-2", token, { uid: named });
+});
+
+it("closes a token for the connections that were opened before", async () => {
+  const { token } = await newToken("early");
+  const credentials = createCredentials({ pool: world.pool, keys: () => keys, now: () => new Date() });
+  const shown = { authorization: `Bearer ${token}`, certificate: { shown: "none" } } as const;
+  const credential = (await credentials.check(shown)) ?? expect.fail();
+  expect(credentials.isClosed(credential)).toBe(false);
+  await json("tokens close early");
+  const hasEnded = await credentials.ended([credential]);
+  expect([hasEnded(credential), credentials.isClosed(credential)]).toEqual([false, true]);
 });
 
 it("keeps a host credential valid after its enrollment token expires", async () => {
@@ -400,12 +481,8 @@ it("refuses a secret whose token was lost, and keeps the identity when the host 
 it("warns that a deleted host will return, and revokes it with --revoke unless other hosts share its credential", async () => {
   const { token } = await newToken("sold");
   const [own, image] = [await obtain("sold", token), await obtain("image", token)];
-  const [sold, ...others] = await Promise.all([
-    connect("sold", own),
-    connect("clone-1", image),
-    connect("clone-2", image),
-    connect("shares", token),
-  ]);
+  const sold = await connect("sold", own);
+  const others = [...(await connectClones(image)), await connect("shares", token)];
   for (const { uid } of others) {
     expect((await run(`hosts delete ${uid} --revoke --reason x`)).err).toContain("control_conflict");
     expect(await agentRow(world.pool, uid)).toMatchObject({ connected: true });
@@ -506,6 +583,71 @@ it("keeps the hosts of a limited token, its credentials and its successor out of
   expect(await mayBeSent()).toBe(false);
 });
 
+const isPlanned = (uid: string, fleet: string | null) =>
+  eventually(`the host is in fleet ${fleet}`, async () => {
+    await pokeReconcile(world.client, "snapshot");
+    const agent = await readAgent(world.pool, uid);
+    return agent?.isPlanned === true && agent.fleet === fleet && agent;
+  });
+
+// Uses the worker of an earlier test.
+it("keeps an inventory entry with its host, also if an older host takes its name, and passes it to a reinstalled one", async () => {
+  const spec = SPECS.Inventory.parse({ entries: [{ host: "listed", labels: { test: "listed" } }] });
+  const source = { file: "listed.yaml", line: 1 };
+  const inventory = { kind: "Inventory", name: "listed", metadata: { name: "listed" }, source, spec } as GitObject;
+  await applySnapshot(world.pool, "c".repeat(40), [...objectsFor("listed", "0.161.0", {}, {}, {}), inventory]);
+  const { token } = await newToken("listed");
+  const older = await connect("older", await obtain("older", token));
+  const own = await obtain("listed", token);
+  const [first, sibling] = [await connect("listed", own), await connect("listed", own)];
+  const second = await connect("listed", await obtain("listed", token));
+  older.report({ agentDescription: description({ "service.name": "otelcol-contrib" }, { "host.name": "listed" }) });
+  await rowHas(older.uid, "host_name", "listed");
+  for (const { uid } of [first, sibling]) await isPlanned(uid, "listed");
+  for (const { uid } of [second, older])
+    await expect.poll(async () => (await isPlanned(uid, null)).fleetReason).toContain(`stays with ${first.uid}`);
+
+  for (const it of [first, sibling]) it.report({ health: health(true) });
+  await disconnect(first.uid, sibling.uid);
+  await isPlanned((await connect("listed", await obtain("listed", token))).uid, "listed");
+  expect([await readAgent(world.pool, second.uid), await readAgent(world.pool, older.uid)]).toMatchObject([
+    { fleet: null },
+    { fleet: null },
+  ]);
+});
+
+// Uses the worker of an earlier test.
+it("keeps a token without a limit to the team that had its hosts when teams were turned on", async () => {
+  const [pay, ...rest] = objectsFor("pay-db", "0.161.0", {}, {}, {});
+  const fleets = [objectsFor("shop-web", "0.161.0", {}, {}, {})[0], pay] as GitObject[];
+  await applySnapshot(world.pool, "d".repeat(40), [...fleets, ...rest]);
+  const { token } = await json("tokens create enrollment plain");
+  const claiming = async (test: string, secret: string): Promise<string> => {
+    const agent = await connect(`claims-${test}`, secret);
+    agent.report({ agentDescription: description({ "service.name": "otelcol-contrib" }, { test }) });
+    await rowHas(agent.uid, "host_name", "");
+    return agent.uid;
+  };
+  const isKeptOut = (uid: string, team: string) =>
+    eventually("the host is kept out", async () => (await isPlanned(uid, null)).fleetReason?.includes(`team ${team}`));
+  const old = await claiming("shop-web", token);
+  await isPlanned(old, "shop-web");
+
+  const owned = fleets.map((it) => ({ ...it, team: it.name.split("-")[0] ?? "" }));
+  await applySnapshot(world.pool, "e".repeat(40), [...owned, ...rest]);
+  const intruder = await claiming("pay-db", token);
+  await isKeptOut(intruder, "pay");
+  await isKeptOut(await claiming("shop-web", (await json("tokens create enrollment later")).token), "shop");
+  await isPlanned(await claiming("shop-web", (await json("tokens rotate plain")).token), "shop-web");
+  expect(await readAgent(world.pool, old)).toMatchObject({ fleet: "shop-web" });
+  expect(await readAgent(world.pool, intruder)).toMatchObject({ offer: null });
+  const { rows } = await world.pool.query("select object, detail from audit where action = 'tokens.assign_team'");
+  expect(rows).toEqual([{ object: "team/shop", detail: { tokens: ["plain"], certificates: 0 } }]);
+
+  expect(await json("tokens limit plain --fleet pay-*")).toMatchObject({ changed: true });
+  await Promise.all([isPlanned(intruder, "pay-db"), isPlanned(old, null)]);
+});
+
 it("creates API tokens with fleet roles, and never ignores a limit", async () => {
   await json("tokens create api shop --role viewer --fleet-role operator=web,shop-* --fleet-role admin=lab");
   expect((await run("tokens list api")).out).toContain("viewer globally; operator on web, shop-*; admin on lab");
@@ -577,7 +719,7 @@ it("lets a host revoke its own credential and delete itself, but affect no other
     });
     return response.json<{ outcome?: string }>().outcome ?? response.statusCode;
   };
-  const [agent] = await Promise.all([connect("leaves", own), connect("clone-1", cloned), connect("clone-2", cloned)]);
+  const [agent] = await Promise.all([connect("leaves", own), connectClones(cloned)]);
   const others = [token, api.tokens.admin, "myr_host_unknown", cloned];
   expect(await Promise.all(others.map(revoke))).toEqual([401, 401, 401, "shared"]);
   await expect(revokeCredential({ endpoint: server, token: cloned, tls: {}, env: {} })).rejects.toThrow();

@@ -110,6 +110,9 @@ async function setUp(): Promise<void> {
     people.push({ ...site.env, MYRIARCH_TOKEN_FILE: file });
   }
   [ana = {}, bo = {}] = people;
+  // These tests move hosts between the teams, so one token admits to both.
+  const [only] = (await json<{ items: { name: string }[] }>(site.env, "tokens", "list", "enrollment")).items;
+  await json(site.env, "tokens", "limit", only?.name ?? "", "--fleet", "*");
   const groups = Object.entries({ shop: "team: shop", card: "team: payments", ledger: "team: payments, role: db" }).map(
     ([name, attributes]) => `{name: ${name}, hosts: 2, version: 0.161.0, step: 100ms, attributes: {${attributes}}}`,
   );

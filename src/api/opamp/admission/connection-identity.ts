@@ -3,6 +3,8 @@
  * connection gets that agent, a new UID or no response. An agent has at most one connection: the older one is closed,
  * and other replicas are notified.
  */
+import { isDeepStrictEqual } from "node:util";
+import { roleOf, type Applicant } from "../../../domain/agents/host-agents.ts";
 import {
   evaluateOwnership,
   type Owner,
@@ -11,7 +13,7 @@ import {
 } from "../../../domain/agents/identity.ts";
 import { ERRORS } from "../../../domain/errors.ts";
 import { AGENT_FLAG, hasBit, SERVER_ERROR, SERVER_FLAG, textAttribute } from "../../../protocol/messages.ts";
-import type { AgentToServer } from "../../../protocol/messages.ts";
+import type { AgentDescription, AgentToServer } from "../../../protocol/messages.ts";
 import { CLOSE, type Connection, type Agent } from "../transport/connection.ts";
 import type { WriteBuffer } from "../ingest/write-buffer.ts";
 import type { Registry } from "../ingest/registry.ts";
@@ -37,6 +39,7 @@ export type ConnectionIdentity = {
   /** The agent was deleted: its connection is closed, and it registers as new if it returns. */
   forget(uid: string): void;
 };
+type Refusal = "token_closed" | "credential_in_use";
 type Deps = {
   registry: Registry;
   fold: WriteBuffer;
@@ -46,8 +49,8 @@ type Deps = {
   newUid: () => string;
   findEarlierUid: FindEarlierUid;
   onRenamed: (renamed: Renamed) => void;
-  credentials: Pick<Credentials, "isMember">;
-  onClosedToken: (connection: Connection) => void;
+  credentials: Pick<Credentials, "isClosed" | "isMember" | "serves">;
+  onRefused: (connection: Connection, code: Refusal) => void;
   onMoved: (moved: Moved) => void;
   /** Called when an agent moves here from another replica. */
   onTakenOver: (uid: string) => void;
@@ -81,19 +84,18 @@ export function createConnectionIdentity(deps: Deps): ConnectionIdentity {
       if (hasBit(message.flags, AGENT_FLAG.requestInstanceUid) || connection.refusedUid === uid) {
         return rename(connection, message, "the agent requested a new instance UID", state);
       }
-      if (known?.uid === uid && known.connection === connection) return speak({ agent: known, attached: false });
+      if (known?.uid === uid && known.connection === connection && !uncheckedOf(connection, message, known))
+        return speak({ agent: known, attached: false });
       // Look for an earlier UID before rejecting a closed token, because a restarted host is not a new host.
       const earlier = connection.assignedUid === undefined ? await deps.findEarlierUid(connection, message) : undefined;
       if (earlier !== undefined)
         return "uid" in earlier
           ? assignUid(connection, uid, earlier.uid, SERVER_FLAG.reportFullState, state)
           : void connection.send({ instanceUid: uid, flags: earlier.flags, capabilities: greet(connection, state) });
-      if (connection.credential.isClosed === true && !(await deps.credentials.isMember(connection.credential, uid)))
-        return refuseNewHost(connection, uid, state);
-      const agent = deps.registry.get(uid) ?? (await loadSettled(uid, state));
-      if (!connection.open) return;
-      const admitted = follow(connection, message, agent, judge(connection, message, agent, state), state);
-      if (admitted !== undefined) speak(admitted);
+      const { credential } = connection;
+      if (deps.credentials.isClosed(credential) && !(await deps.credentials.isMember(credential, uid)))
+        return refuse(connection, uid, "token_closed", state);
+      return identify(connection, message, speak, state);
     },
     detach: (connection, agent, detail) => detach(connection, agent, detail, state),
     letGo(uid, replica) {
@@ -112,6 +114,53 @@ export function createConnectionIdentity(deps: Deps): ConnectionIdentity {
       if (agent !== undefined) leave(agent, CLOSE.goingAway, "the agent was deleted", state);
     },
   };
+}
+
+async function identify(
+  connection: Connection,
+  message: AgentToServer,
+  speak: (admitted: Admitted) => void,
+  state: State,
+): Promise<void> {
+  const { registry, credentials } = state;
+  const agent = registry.get(message.instanceUid) ?? (await loadSettled(message.instanceUid, state));
+  if (!connection.open) return;
+  const isAttached = connection.agent === agent && agent.connection === connection;
+  const verdict = isAttached ? undefined : judge(connection, message, agent, state);
+  const getsUid = verdict?.do !== "rename" && verdict?.do !== "park";
+  const applicant = getsUid ? uncheckedOf(connection, message, agent) : undefined;
+  if (applicant !== undefined) {
+    if (await credentials.serves(connection.credential, applicant)) {
+      connection.served = applicant;
+      // Start over, because another connection may have taken the agent meanwhile.
+      return identify(connection, message, speak, state);
+    }
+    if (connection.agent !== undefined) detach(connection, connection.agent, "its credential refused it", state);
+    if (agent.connection === undefined && agent.record === undefined) registry.forget(agent);
+    return refuse(connection, agent.uid, "credential_in_use", state);
+  }
+  const admitted = verdict ? follow(connection, message, agent, verdict, state) : { agent, attached: false };
+  if (admitted !== undefined) speak(admitted);
+}
+
+/**
+ * The agent as it now describes itself, if its host credential was not checked for that. An unknown agent without a
+ * description is only asked for one.
+ */
+function uncheckedOf(
+  { credential, served }: Connection,
+  { agentDescription }: AgentToServer,
+  { uid, record }: Agent,
+): Applicant | undefined {
+  if (credential.own === undefined) return undefined;
+  const names = agentDescription === undefined ? record : namesOf(agentDescription);
+  const applicant = names && { uid, role: roleOf(names.serviceName), hostName: names.hostName };
+  return isDeepStrictEqual(applicant, served) ? undefined : applicant;
+}
+
+function namesOf(description: AgentDescription): { serviceName: string; hostName: string } {
+  const all = new Map([...description.nonIdentifyingAttributes, ...description.identifyingAttributes]);
+  return { serviceName: textAttribute(all, "service.name") ?? "", hostName: textAttribute(all, "host.name") ?? "" };
 }
 
 /**
@@ -134,11 +183,11 @@ async function loadSettled(uid: string, { registry, away }: State): Promise<Agen
 }
 
 /** The connection stays open, because a supervisor reconnects without a delay after a successful handshake. */
-function refuseNewHost(connection: Connection, instanceUid: string, deps: State): void {
-  const errorMessage = ERRORS.token_closed.says({ name: connection.credential.title });
+function refuse(connection: Connection, instanceUid: string, code: Refusal, deps: State): void {
+  const errorMessage = ERRORS[code].says({ name: connection.credential.title });
   const errorResponse = { type: SERVER_ERROR.badRequest, errorMessage };
   connection.send({ instanceUid, flags: 0n, capabilities: 0n, errorResponse });
-  deps.onClosedToken(connection);
+  deps.onRefused(connection, code);
 }
 
 function judge(connection: Connection, message: AgentToServer, agent: Agent, deps: State): Ownership {
@@ -266,6 +315,8 @@ function attach(connection: Connection, agent: Agent, deps: State): boolean {
 function detach(connection: Connection, agent: Agent, detail: string, deps: State): void {
   connection.agent = undefined;
   if (agent.connection !== connection) return;
+  // Another agent may replace this one while it is offline.
+  if (connection.served?.uid === agent.uid) connection.served = undefined;
   agent.connection = undefined;
   if (agent.record === undefined) return deps.registry.forget(agent);
   agent.record.connected = false;

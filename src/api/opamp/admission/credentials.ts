@@ -3,6 +3,7 @@
  * two seconds and a notification clears the cache, so a revoked credential works for two seconds at most.
  */
 import type { Validity } from "../../../domain/agents/client-certificates.ts";
+import { decideHostAgent, type Applicant } from "../../../domain/agents/host-agents.ts";
 import { MAX_SECRET_CHARS } from "../../../domain/agents/host-credential.ts";
 import type { Keys } from "../../../domain/config/rotation.ts";
 import {
@@ -12,6 +13,7 @@ import {
   type Enrollment,
   type OwnCredential,
 } from "../../../store/auth/credentials.ts";
+import { admitHostAgent, readEnrolledHosts } from "../../../store/auth/host-agents.ts";
 import { revokedSince } from "../../../store/auth/host-credentials.ts";
 import { recoverHostCredentials } from "../../../store/auth/recover-credentials.ts";
 import { readMemberships, readOpenTokens } from "../../../store/auth/token-members.ts";
@@ -45,8 +47,12 @@ export type Credentials = {
   check(shown: Shown): Promise<Credential | undefined>;
   /** Looks up these credentials, and returns a predicate for whether one is revoked, denied or expired. */
   ended(credentials: Iterable<Credential>): Promise<(credential: Credential) => boolean>;
-  /** Whether a token that was closed at the handshake accepts this instance UID now. */
+  /** Whether a shared token was closed at the handshake, or at the last call of `ended`. */
+  isClosed(credential: Credential): boolean;
+  /** Whether such a token accepts this instance UID now. */
   isMember(credential: Credential, uid: string): Promise<boolean>;
+  /** Whether a host credential serves this agent. It admits the agent if it can. */
+  serves(credential: Credential, applicant: Applicant): Promise<boolean>;
   /** Clears the cache. */
   forget(): void;
 };
@@ -73,6 +79,7 @@ export function createCredentials({ pool, keys, now }: Deps): Credentials {
   });
   const members = createBatchedLookup<string[]>({ ...cached, query: (uids) => readMemberships(pool, uids) });
   const reopened = createBatchedLookup({ ...cached, keepMs: 0, query: (ids) => readOpenTokens(pool, ids) });
+  let closed: ReadonlySet<string> = new Set();
 
   const byToken = async (authorization: string): Promise<Credential | undefined> => {
     const token = /^Bearer +(\S+)$/i.exec(authorization)?.[1];
@@ -104,7 +111,9 @@ export function createCredentials({ pool, keys, now }: Deps): Credentials {
       if (authorization !== undefined) return byToken(authorization);
       return certificate.shown === "valid" ? byCertificate(certificate) : undefined;
     },
-    ended: createEndedCheck(pool, now),
+    ended: createEndedCheck(pool, now, (names) => (closed = names)),
+    isClosed: ({ name, own, isClosed }) => own === undefined && (isClosed === true || closed.has(name)),
+    serves: createHostCheck(pool, now),
     isMember: async ({ name, succeeds }, uid) =>
       (await members.ask(uid))?.some((it) => it === name || succeeds.includes(it)) === true ||
       (await reopened.ask(name.slice(TOKEN.length))) === true,
@@ -139,23 +148,36 @@ function createRecovery({ pool, keys, now }: Deps): BatchedLookup<Enrollment | u
   });
 }
 
-function createEndedCheck(pool: Pool, now: () => Date): Credentials["ended"] {
+/** Reconnecting and refused agents need only a batched read. */
+function createHostCheck(pool: Pool, now: () => Date): Credentials["serves"] {
+  const hosts = createBatchedLookup({ ...cached, keepMs: 0, query: (ids) => readEnrolledHosts(pool, ids) });
+  return async ({ own }, applicant) => {
+    const host = own && (await hosts.ask(own.host));
+    if (own === undefined || host === undefined) return false;
+    const decision = decideHostAgent(host, applicant, now().getTime());
+    return decision.do === "add" ? admitHostAgent(pool, own.host, applicant, now()) : decision.do === "keep";
+  };
+}
+
+function createEndedCheck(pool: Pool, now: () => Date, onClosed: (names: Set<string>) => void): Credentials["ended"] {
   let checkedAt: Date | null = null;
   return async (credentials) => {
     const all = Array.from(credentials);
     const names = Array.from(new Set(all.map(({ name }) => name)));
     const named = (kind: string) => names.flatMap((name) => (name.startsWith(kind) ? [name.slice(kind.length)] : []));
     const [ids, subjects] = [named(TOKEN), named(CERTIFICATE)];
-    const tokens = ids.length === 0 ? undefined : await endedEnrollments(pool, ids, now());
+    const found = ids.length === 0 ? [] : [...(await endedEnrollments(pool, ids, now()))];
+    onClosed(new Set(found.flatMap(([id, how]) => (how === "closed" ? TOKEN + id : []))));
+    const tokens = new Map(found.filter(([, how]) => how !== "closed"));
     const denied = new Set(subjects.length === 0 ? [] : await deniedSubjects(pool, subjects));
     const hosts = all.some(({ own }) => own !== undefined) ? await revokedSince(pool, checkedAt) : undefined;
     checkedAt = hosts?.at ?? checkedAt;
     const revoked = new Set(hosts?.ids);
     // This runs for every connection every two seconds, and mostly nothing has ended.
-    if ((tokens?.size ?? 0) + denied.size + revoked.size === 0) return () => false;
+    if (tokens.size + denied.size + revoked.size === 0) return () => false;
     return ({ name, own }) => {
       if (name.startsWith(CERTIFICATE)) return denied.has(name.slice(CERTIFICATE.length));
-      const how = tokens?.get(name.slice(TOKEN.length));
+      const how = tokens.get(name.slice(TOKEN.length));
       return own === undefined ? how !== undefined : how === "revoked" || revoked.has(own.id);
     };
   };

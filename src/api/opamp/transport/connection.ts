@@ -2,6 +2,7 @@
  * An agent's connection, independent of transport. Delivery, commands and liveness use only this interface. Over
  * WebSocket, messages are sent immediately. Over HTTP they wait for the agent's next poll, so offers are reread then.
  */
+import type { Applicant } from "../../../domain/agents/host-agents.ts";
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
 import type { AuthenticatedClient } from "../admission/admission.ts";
@@ -33,6 +34,8 @@ export abstract class Connection {
   assignedUid: string | undefined;
   /** The UID that this connection presented and may not use. */
   refusedUid: string | undefined;
+  /** The agent that the connection's host credential was last found to serve. */
+  served: Applicant | undefined;
   /** Messages are ignored until this time, in monotonic milliseconds. */
   parkedUntilMs = 0;
   /** The server's capabilities have been sent. */

@@ -10,11 +10,13 @@ import {
   type ExchangeResponse,
   type SelfRevocation,
 } from "../../../domain/agents/host-credential.ts";
+import { isCopy } from "../../../domain/agents/host-agents.ts";
 import type { Keys } from "../../../domain/config/rotation.ts";
 import { failure } from "../../../domain/errors.ts";
 import { readCredentialAgents } from "../../../store/agent/hosts.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { findEnrollments, type Enrollment } from "../../../store/auth/credentials.ts";
+import { readEnrolledHosts } from "../../../store/auth/host-agents.ts";
 import {
   findFormerCredential,
   findHostCredential,
@@ -98,11 +100,13 @@ async function exchange({ pool, keys, now }: Deps, token: SharedToken, body: Exc
   const former = secrets.read(presented);
   if (former !== undefined) await recoverHostCredentials(pool, [former], now());
   return transaction(pool, async (tx): Promise<ExchangeResponse> => {
-    const current =
+    const found =
       (await findHostCredential(tx, presented)) ?? (former && (await findFormerCredential(tx, former.grant.host)));
+    const enrolled = found && (await readEnrolledHosts(tx, [found.host])).get(found.host);
+    const current = enrolled !== undefined && isCopy(enrolled, hostName, claims) ? undefined : found;
     const used = new Set([...(await readMemberships(tx, claims)).values()].flat());
     const isMember = [token.id, ...token.succeeds].some((id) => used.has(`token:${id}`));
-    const decision = decideExchange({ token, current, isMember, shared });
+    const decision = decideExchange({ token, current, isMember, hasSecret: presented !== "", shared });
     if (decision.do === "refuse") throw failure("token_closed", { name: token.name });
     if (decision.do !== "issue") return { secret: null, keepsIdentity: false };
     const host = decision.host ?? randomUUID();

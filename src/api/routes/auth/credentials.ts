@@ -12,6 +12,7 @@ import { lockAncestors, rotateEnrollmentToken } from "../../../store/auth/tokens
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { certificateRoutes } from "./certificates.ts";
 import { hostCredentialRoutes } from "./host-credentials.ts";
+import { tokenLimitRoute } from "./token-limit.ts";
 import { showEnrollmentToken } from "./tokens.ts";
 
 type Deps = { pool: Pool; now: () => Date };
@@ -26,6 +27,7 @@ export const credentialRoutes =
     await app.register(certificateRoutes(deps));
     closingRoute(app, deps, "close", "Close an enrollment token to new hosts");
     closingRoute(app, deps, "reopen", "Reopen an enrollment token to new hosts");
+    await app.register(tokenLimitRoute(deps));
     await app.register(hostCredentialRoutes(deps));
   };
 

@@ -26,7 +26,9 @@ export function addCertificateLimits(tokens: Command, context: Context): void {
     .description("List the fleet limits of client certificates")
     .action(async () => {
       const items = await readLimits(context);
-      context.show(items, () => table(items, COLUMNS, "No limits. A client certificate can join any fleet."));
+      context.show(items, () =>
+        table(items, COLUMNS, "No limits. Without teams, a client certificate can join any fleet."),
+      );
     });
   tokens
     .command("limit-certificate")

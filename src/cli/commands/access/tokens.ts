@@ -8,6 +8,7 @@ import { shortTime, table, type Column } from "../../output/print.ts";
 import { rightsText } from "../../../domain/access/rights.ts";
 import { describeKept, planRevocation, tokenNames, type CreatedChoice } from "../../../domain/access/revocation.ts";
 import { addCertificateLimits } from "./certificate-limits.ts";
+import { addTokenLimit } from "./token-limit.ts";
 import { readLimits, type RightsOptions } from "./token-rights.ts";
 
 const COPY_NOW = "Copy the token now. It cannot be shown again.";
@@ -48,6 +49,7 @@ export function addTokens(program: Command, context: Context): void {
   addRevoke(tokens, context);
   addRotate(tokens, context);
   addClosing(tokens, context);
+  addTokenLimit(tokens, context, async (name) => (await findEnrollment(context, name)).id);
   addCertificates(tokens, context);
   addCertificateLimits(tokens, context);
 }

@@ -19,7 +19,8 @@ const entry = z
       .guid({ error: "must be an instance UID such as 01890a5d-ac96-774b-bcce-b302099a8057" })
       .optional()
       .meta({
-        description: "Pins the entry to this agent. An unpinned entry applies to any agent that reports the host name.",
+        description:
+          "Pins the entry to this agent. An unpinned entry stays with the machine that reported the host name first.",
       }),
     credential: z
       .string()

@@ -51,7 +51,8 @@ const remove = ({ subject }: CertificateLimit): Action => ({
   name: `unlimit-${subject}`,
   verb: "Remove",
   title: `Remove the limit of ${subject}`,
-  effect: "Its hosts get the next limit that matches. Without one, they can join any fleet.",
+  effect:
+    "Its hosts get the next limit that matches. Without one, they can join any fleet, unless it belongs to a team.",
   undoHint: "You can set the limit again.",
   call: "DELETE /tokens/certificate-limits/{subject}",
   reason: "none",
@@ -92,7 +93,9 @@ export function CertificateLimits() {
       <Read query={query} what="fleet limits">
         {(limits) =>
           limits.length === 0 ? (
-            <Empty title="No limits">A host with a client certificate can join any fleet that selects it.</Empty>
+            <Empty title="No limits">
+              Without teams, a host with a client certificate can join any fleet that selects it.
+            </Empty>
           ) : (
             <DataTable caption="Fleet limits" columns={COLUMNS} rows={limits} keyOf={({ subject }) => subject} />
           )

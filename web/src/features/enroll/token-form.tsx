@@ -84,7 +84,7 @@ function FleetSelect({ value, onChange }: { value: string; onChange: (fleet: str
           <label>
             Fleet
             <select value={value} onChange={({ target }) => onChange(target.value)}>
-              <option value="">Any fleet that selects the host</option>
+              <option value="">Any fleet that selects the host and has no team</option>
               {items.map(({ name, source }) => source !== null && <option key={name}>{name}</option>)}
             </select>
           </label>
