@@ -8,7 +8,7 @@ import { createEventHub } from "../api/observe/event-hub.ts";
 import { createGitSyncWaker } from "../api/temporal/wake-workflows.ts";
 import { alsoListen, LISTEN_BACKLOG } from "../api/listener.ts";
 import { createMetrics, serveMetrics } from "../api/observe/metrics.ts";
-import { keepReencrypting } from "../api/opamp/effective-config/reencrypt.ts";
+import { keepRewriting } from "../api/opamp/effective-config/rewrite-stored.ts";
 import { createOpampServer } from "../api/opamp/server.ts";
 import { repeatDeliveries } from "../api/temporal/repeat-deliveries.ts";
 import { opampRoutes } from "../api/routes/agent/opamp.ts";
@@ -114,7 +114,7 @@ async function listen(
 }
 
 const startBackgroundJobs = (settings: ServerSettings, shared: Shared, log: Logger) => [
-  keepReencrypting(shared.pool, shared.keys, log),
+  keepRewriting(shared.pool, shared.keys, log),
   keepVersionHistory(shared.pool, log),
   watchDisks(settings, "api", shared.pool, log),
   watchApiProcesses({ ...shared, folder: marksFolderOf(settings.artifacts), role: "api", log }),

@@ -37,7 +37,9 @@ describe.skipIf(noBrowser)(`watched collectors (skipped without ${BROWSER})`, ()
     const { pool } = world.api.database;
     await pool.query("truncate agents, wanted, rollouts cascade");
     for (let k = 1; k <= 10; k++) await addWeb(k);
-    const config = reportedConfig("0.0.0.0", { team: MARKUP }, "loki");
+    // The report masks the value of an attribute, but shows the name of a component.
+    const usual = reportedConfig("0.0.0.0", { team: "shop" }, "loki");
+    const config = { ...usual, processors: { ...usual.processors, [MARKUP]: {} } };
     await insertWatchedHost(pool, { hostName: "old-1", fingerprint: "old", version: "0.120.0", config });
   });
   afterAll(() => world?.close());
@@ -52,7 +54,7 @@ describe.skipIf(noBrowser)(`watched collectors (skipped without ${BROWSER})`, ()
 
     const upgrade = page.getByRole("region", { name: /^Upgrade to/ });
     await upgrade.getByText("exporters.loki").waitFor();
-    await page.getByRole("region", { name: "Outliers" }).getByText(MARKUP).waitFor();
+    await page.getByRole("region", { name: "Outliers" }).getByText(MARKUP).first().waitFor();
     await page.getByRole("region", { name: "Not compared" }).getByRole("link", { name: "web-1 and 9 more" }).waitFor();
     expect(await main.locator("img").count()).toBe(0);
     await addWeb(11);

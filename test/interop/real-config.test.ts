@@ -2,10 +2,12 @@
  * How the server interprets a real collector's configuration, components and health, and commands a real supervisor.
  */
 import { createHash } from "node:crypto";
-import { mkdir } from "node:fs/promises";
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
+import { createConfigCipher } from "../../src/api/opamp/effective-config/encryption.ts";
 import { startRealHost, type RealHost } from "../../src/demo/stage/real-host.ts";
 import { createApiToken } from "../../src/store/auth/tokens.ts";
 import { putConfigs } from "../../src/store/fleet/desired-state.ts";
@@ -16,6 +18,10 @@ import { OLD, openPeers, realSoftware, skipPeers } from "../support/processes/pe
 import { signalProcess } from "../../src/embedded/processes.ts";
 
 const START_MS = 90_000;
+/** Plain words, which no detector recognizes. */
+const [IN_VARIABLE, IN_FILE, PLANTED] = ["tigerlily", "marmoset", /tigerlily|marmoset/];
+
+const IN_FULL = { depth: null, maxArrayLength: null, maxStringLength: null };
 
 type Shown = {
   healthy: boolean;
@@ -57,6 +63,7 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
       trustedRootFile: server.authority.trustedRootFile,
       ports: { supervisorHealth: await server.ports.take("supervisor"), collectorHealth: healthPort },
       attributes: {},
+      env: { PLANTED: IN_VARIABLE },
       software: realSoftware(peers),
     });
     uid = await eventually(
@@ -149,6 +156,71 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
     const text = JSON.stringify(body);
     expect(text).not.toContain(process.env["PATH"]);
     expect(text).toContain("user:${env:PATH}@");
+  });
+
+  /** Every row of every table, which is what a backup has, with binary columns read as text and decrypted. */
+  async function storedTexts(): Promise<string> {
+    const cipher = createConfigCipher([await serverKey()]);
+    const tables = await server.pool.query<{ name: string }>(
+      "select quote_ident(tablename) as name from pg_tables where schemaname = 'public'",
+    );
+    const texts: string[] = [];
+    for (const { name } of tables.rows) {
+      const { rows } = await server.pool.query<Record<string, unknown>>(`select * from ${name}`);
+      for (const value of rows.flatMap((row) => Object.values(row)))
+        texts.push(Buffer.isBuffer(value) ? String(cipher.open(value) ?? value) : inspect(value, IN_FULL));
+    }
+    return texts.join("\n");
+  }
+  const serverKey = async (): Promise<Buffer> => Buffer.from((await readFile(server.keyFile, "utf8")).trim());
+
+  /** The answers of all routes that read, and the server's logs. */
+  async function shownTexts(): Promise<string> {
+    const ask = (path: string): Promise<Response> => fetch(server.url + path, { headers: { authorization } });
+    const { paths } = (await (await ask("/api/v1/openapi.json")).json()) as { paths: Record<string, object> };
+    const texts: string[] = [];
+    for (const [path, methods] of Object.entries(paths)) {
+      const url = path.replace(/\{(?:uid|host)\}/, uid);
+      if ("get" in methods && !/\{|\/events$/.test(url)) texts.push(await (await ask(url)).text());
+    }
+    const logs = (await readdir(join(server.dataDir, "logs"))).filter((name) => name.startsWith("myriarchd"));
+    expect(logs).not.toEqual([]);
+    for (const name of logs) texts.push(await readFile(join(server.dataDir, "logs", name), "utf8"));
+    return texts.join("\n");
+  }
+
+  it("leave no value of a variable or a file on the server, which also rewrites an earlier release's report", async () => {
+    const file = join(host.folder, "planted");
+    await writeFile(file, IN_FILE);
+    const endpoint = `http://127.0.0.1:9/\${env:PLANTED}/\${file:${file}}`;
+    const text = await configText({
+      processors: { batch: { metadata_keys: ["${env:PLANTED}", "tenant"] } },
+      exporters: { debug: {}, otlp_http: { endpoint } },
+    });
+    await apply(text);
+    const expectNoValue = async (): Promise<void> => {
+      await eventually(
+        "the report",
+        async () => (await storedTexts()).includes(`\\"endpoint\\":\\"${endpoint}`),
+        START_MS,
+      );
+      expect(await storedTexts()).not.toMatch(PLANTED);
+      const agent = await until("compared", ({ remoteConfig: { drift } }) => drift !== null);
+      expect(agent.remoteConfig.drift).toEqual([]);
+      const answers = await shownTexts();
+      expect(answers).toContain(endpoint);
+      expect(answers).not.toMatch(PLANTED);
+    };
+    await expectNoValue();
+
+    const body = text.replaceAll("${env:PLANTED}", IN_VARIABLE).replace(`\${file:${file}}`, IN_FILE);
+    const earlier = createConfigCipher([await serverKey()]).seal(Buffer.from(JSON.stringify([{ name: "", body }])));
+    await server.restart(async () => {
+      await server.pool.query("update agents set effective_config = $1 where uid = $2", [earlier, uid]);
+      expect(await storedTexts()).toMatch(PLANTED);
+    });
+    await expectNoValue();
+    await until("connected again", ({ connected }) => connected);
   });
 
   it("restart the collector on a restart command, and report it healthy again", async () => {

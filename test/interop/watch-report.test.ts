@@ -145,10 +145,12 @@ describe.skipIf(skipPeers() !== undefined)("the report on real collectors", () =
     expect(groups.filter(({ isOutlier }) => isOutlier)).toMatchObject([
       { name: "web-3", outlierPaths: ["exporters.otlp_http.logs_endpoint"] },
     ]);
-    // Each host has its own value of the variable. An exact report hides it, and a lossy one shows it.
-    expect(groups.flatMap(({ unseen }) => unseen.map(({ path }) => path))).toEqual(
-      isExact ? ["exporters.otlp_http.endpoint", "exporters.otlp_http.endpoint"] : [],
-    );
+    // Each host has its own value of the variable. A lossy report also masks the path that is not a well-known one.
+    expect(groups.flatMap(({ unseen }) => unseen.map(({ path }) => path))).toEqual([
+      "exporters.otlp_http.endpoint",
+      "exporters.otlp_http.endpoint",
+      ...(isExact ? [] : ["exporters.otlp_http.logs_endpoint"]),
+    ]);
   });
 
   it("finds the one host on which the variable for the log endpoint has another value", async () => {

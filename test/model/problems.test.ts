@@ -200,7 +200,7 @@ test("a canary that is switched off is one problem, without a rollback", async (
 async function writeAgent(uid: string, fields: (record: AgentRecord) => Partial<AgentRecord>): Promise<void> {
   const before = must((await loadAgents(database.pool, [uid], "")).get(uid));
   const record = { ...before, lastSeenAt: now(), ...fields(before) };
-  await writeAgents(database.pool, [{ record, effectiveConfig: null }], "", now());
+  await writeAgents(database.pool, [{ record, report: undefined }], "", now());
 }
 
 test("a crash loop is a problem with a start and a count, although each report looks well, and earlier crashes are none", async () => {

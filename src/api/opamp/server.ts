@@ -31,7 +31,8 @@ import { createConnectionIdentity } from "./admission/connection-identity.ts";
 import { createCurrentStates, type CurrentStates } from "./ingest/current-state.ts";
 import { createFindEarlierUid } from "./watched/earlier-uid.ts";
 import { createForgetWatched } from "./watched/forget-watched.ts";
-import { createMaskConfig, type MaskConfig } from "./watched/mask-config.ts";
+import { createMaskConfig, type MaskConfig } from "./effective-config/mask-config.ts";
+import { createSealReports } from "./effective-config/seal-reports.ts";
 
 /** The part of the server's settings that is used here. */
 export type OpampSettings = {
@@ -158,6 +159,7 @@ function createConversation(
   const capabilities = serverCapabilities(heartbeatIntervalMs);
   const follow = createFollowUps({ pool, listener, registry, seal, heartbeatIntervalMs, now, onError });
   const written = { onLinks: reports.links, onWritten: follow.written };
+  const maskConfig = createMaskConfig(keys);
   const fold = createWriteBuffer({
     pool,
     registry,
@@ -165,6 +167,7 @@ function createConversation(
     now,
     onError,
     ...written,
+    sealReports: createSealReports({ pool, seal, maskConfig, onError }),
     beforeWrite: () => identity.told(),
   });
   const { downloadTokenTtlMs, agentBaseUrls } = settings.artifacts;
@@ -173,7 +176,6 @@ function createConversation(
   const intake = createIntake();
   const beforeSending = (): Promise<void> => Promise.resolve(intake.resumed()).then(announce);
   const delivery = createDelivery({ pool, listener, registry, keys, now, onError, beforeSending, settings: sending });
-  const maskConfig = createMaskConfig(keys);
   const identity = createIdentity(
     { pool, listener, now, onRefused },
     { registry, fold, replica, capabilities, onRenamed: reports.renamed, credentials, maskConfig, cutEnded, onError },
@@ -186,8 +188,6 @@ function createConversation(
     capabilities,
     now,
     onError,
-    seal,
-    maskConfig,
     onReport: follow.reported,
     onFlowFrame: follow.flowFrame,
     onAttached: (agent) => void delivery.wake(agent.uid),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { agentErrorText, RETRY_FOR_CAUSE, SEE_HOST_LOG } from "./agent-error.ts";
+import { agentErrorText, collectorErrorText, RETRY_FOR_CAUSE, SEE_HOST_LOG } from "./agent-error.ts";
 import { MASK } from "../secrets/spans.ts";
 import { redactLogText } from "../secrets/logs.ts";
 
@@ -62,6 +62,15 @@ describe("an agent's error", () => {
   it("has only its credentials masked if it is not a supervisor's message", () => {
     expect(agentErrorText("")).toBe("");
     expect(agentErrorText('no "x" at https://u:p@a.test')).toBe(`no "x" at https://${MASK}@a.test`);
+  });
+
+  it.each([
+    'Post "https://a.test/planted/v1/logs": connection refused',
+    "request to https://a.test/planted/v1/logs?x=planted: connection refused",
+    "tenant 7c9e6679-7425-40de-planted0: connection refused",
+  ])("of a collector's component keeps only the cause: %s", (said) => {
+    expect(collectorErrorText(said)).toMatch(/: connection refused$/);
+    expect(collectorErrorText(said)).not.toMatch(/planted|7c9e/);
   });
 
   it("is bounded, and keeps both ends of a long cause", () => {

@@ -5,6 +5,7 @@
  */
 import { boundedText } from "../updater/step-error.ts";
 import { isMap } from "./config-compare.ts";
+import { harmlessAddress } from "../secrets/harmless.ts";
 import { redactLogText } from "../secrets/logs.ts";
 import { maskInText } from "../secrets/mask.ts";
 
@@ -41,8 +42,20 @@ export function agentErrorText(error: string): string {
       .split(/\r?\n/),
   );
   if (cause === undefined) return withoutCause(headline);
-  return `${headline}: ${shortened(redactLogText(wholeWords(cause)).replace(/\s+/g, " ").trim())}`;
+  return `${headline}: ${redactedCause(cause)}`;
 }
+
+/** As `agentErrorText`, for a health error. Unless a supervisor wrote it, it comes from a component of the collector. */
+export const collectorErrorText = (error: string): string =>
+  TAIL_MARK.test(error) || WITHOUT_CAUSE.test(error) ? agentErrorText(error) : redactedCause(error);
+
+/** Earlier releases stored a component's error with only its recognized secrets masked. */
+export const remaskedError = (stored: string): string => (WITHOUT_CAUSE.test(stored) ? stored : redactedCause(stored));
+
+const URL = /\b[a-z]{1,12}:\/\/[^\s"'`]*[^\s"'`.,:;)]/g;
+
+const redactedCause = (cause: string): string =>
+  shortened(redactLogText(wholeWords(cause).replaceAll(URL, harmlessAddress)).replace(/\s+/g, " ").trim());
 
 const withoutCause = (headline: string): string =>
   `${headline}; ${SEE_HOST_LOG}${headline.endsWith("while applying configuration") ? `; ${RETRY_FOR_CAUSE}` : ""}`;

@@ -5,6 +5,7 @@
  */
 import { COMPONENT_SECTIONS } from "../collector/catalog/catalog.ts";
 import { HEAD_SUFFIX } from "../sampling/limits.ts";
+import { MASK } from "../secrets/spans.ts";
 import { sameScalar } from "./config-scalars.ts";
 
 export type Difference = { path: string; sent: unknown; effective: unknown };
@@ -24,15 +25,22 @@ export type Comparison = {
   unknown: string[];
   /** What was sent, with the effective value in place of each difference. */
   projection: unknown;
+  /** The effective values that equal what was sent, in the collector's spelling. */
+  confirmed: unknown[];
 };
 
 const ABSENT = Symbol("absent");
-type Walk = { differences: Difference[]; unknown: string[]; path: string[] };
+type Walk = Omit<Comparison, "projection"> & { path: string[]; masks: Masks };
+/**
+ * What a masked value means. It `differ`s from each configuration that the report was masked for, because an equal
+ * value would have been kept. For any other configuration it is `unknown`.
+ */
+export type Masks = "differ" | "unknown";
 
-/** Both arguments are parsed YAML. */
-export function compareConfig(sent: unknown, effective: unknown): Comparison {
-  const walk: Walk = { differences: [], unknown: [], path: [] };
-  return { differences: walk.differences, unknown: walk.unknown, projection: project(sent, effective, walk) };
+/** Both configurations are parsed YAML. */
+export function compareConfig(sent: unknown, effective: unknown, masks: Masks = "differ"): Comparison {
+  const found: Omit<Comparison, "projection"> = { differences: [], unknown: [], confirmed: [] };
+  return { ...found, projection: project(sent, effective, { ...found, path: [], masks }) };
 }
 
 /**
@@ -55,7 +63,7 @@ function isAlwaysShown(path: readonly string[]): boolean {
 }
 
 /** What a collector prints in place of a secret; the second comes from embedded Prometheus settings. */
-const HIDDEN: readonly unknown[] = ["[REDACTED]", "<secret>"];
+export const HIDDEN: readonly unknown[] = ["[REDACTED]", "<secret>"];
 
 function project(sent: unknown, effective: unknown, walk: Walk): unknown {
   if (effective === ABSENT) return projectAbsent(sent, walk);
@@ -84,10 +92,20 @@ function projectAbsent(sent: unknown, walk: Walk): unknown {
 function projectScalar(sent: unknown, effective: unknown, walk: Walk): unknown {
   // Some settings are dumped in their parsed form: `sizer: items` as `sizer: {}`.
   if (isMap(effective)) return isSetting(walk.path) ? sent : differs(sent, effective, walk);
-  if (!Array.isArray(effective)) return sameScalar(sent, effective, walk.path) ? sent : differs(sent, effective, walk);
+  if (!Array.isArray(effective)) {
+    if (sameScalar(sent, effective, walk.path)) walk.confirmed.push(effective);
+    else if (walk.masks === "unknown" && mayHide(effective, String(sent))) walk.unknown.push(walk.path.join("."));
+    else return differs(sent, effective, walk);
+    return sent;
+  }
   // A collector reads `a,b` as a list.
   const list = typeof sent !== "string" ? [sent] : sent === "" ? [] : sent.split(",");
   return projectList(list, effective, walk);
+}
+
+function mayHide(masked: unknown, text: string): boolean {
+  const parts = typeof masked === "string" ? masked.split(MASK) : [];
+  return parts.length > 1 && parts.every((part) => text.includes(part));
 }
 
 function projectMap(sent: Record<string, unknown>, effective: unknown, walk: Walk): unknown {

@@ -13,7 +13,7 @@ export function sameScalar(sent: unknown, effective: unknown, path: readonly str
 }
 
 function textOf(scalar: unknown): string {
-  if (typeof scalar === "string" || typeof scalar === "bigint") return String(scalar);
+  if (typeof scalar === "string" || typeof scalar === "number" || typeof scalar === "bigint") return String(scalar);
   return scalar === null || scalar === undefined ? "" : JSON.stringify(scalar);
 }
 

@@ -7,7 +7,10 @@ import { configState, UNANSWERED_MS, type ConfigFacts } from "./config-state.ts"
 import { QUIET, worthARow } from "./connection-history.ts";
 import { evaluateHealth, pipelinesOf } from "./evaluate-health.ts";
 import { MASK } from "../secrets/spans.ts";
+import { maskFiles } from "./mask-report.ts";
 import { redactConfig } from "./redact-config.ts";
+
+type Config = Record<string, unknown>;
 
 const SENT = `
 receivers: {otlp: {protocols: {grpc: null, http: {endpoint: "0.0.0.0:4318"}}}}
@@ -60,19 +63,18 @@ describe("drift", () => {
   it("keys such as __proto__ are treated as ordinary keys", () => {
     const hostile: unknown = JSON.parse('{"__proto__": {"polluted": 1}, "constructor": {"x": 1}}');
     expect(compareConfig(hostile, hostile).differences).toEqual([]);
-    expect(redactConfig(hostile, [hostile])).toEqual(hostile);
+    expect(redactConfig(hostile)).toEqual(hostile);
+    expect(maskFiles([{ name: "", data: hostile as Config }], [hostile])[0]?.data).toEqual(hostile);
     expect(({} as Record<string, unknown>)["polluted"]).toBeUndefined();
   });
 });
 
 describe("a redacted effective configuration", () => {
-  const shown = (effective: string, ...sent: string[]): string =>
-    JSON.stringify(
-      redactConfig(
-        parse(effective),
-        sent.map((text) => parse(text) as unknown),
-      ),
-    );
+  const shown = (effective: string, ...sent: string[]): string => {
+    const written = sent.map((text) => parse(text) as unknown);
+    return JSON.stringify(redactConfig(maskFiles([{ name: "", data: parse(effective) as Config }], written)[0]?.data));
+  };
+  const shownAsSent = (text: string): string => shown(text, text);
 
   it("shows the original expression instead of its expanded value, whatever its type", () => {
     const text = shown(EFFECTIVE, SENT);
@@ -100,9 +102,11 @@ describe("a redacted effective configuration", () => {
     ["a bearer in any text", 'x: "send Bearer planted-abc now"'],
     ["everything under a secret key", "secret: {a: {b: [planted]}}"],
     ["a deeply nested credential", "receivers: {sql: {datasource: {credentials: {user: planted}}}}"],
-  ])("masks %s even if no configuration was sent", (_, effective) => {
-    expect(shown(effective)).not.toContain("planted");
-    expect(shown(effective)).toContain(MASK);
+  ])("masks %s whether or not it was sent", (_, effective) => {
+    for (const text of [shown(effective), shownAsSent(effective)]) {
+      expect(text).not.toContain("planted");
+      expect(text).toContain(MASK);
+    }
   });
   it("shows a secret's variable name, but not its default value", () => {
     const sent = "exporters: {x: {token: '${env:TOKEN:-planted}', endpoint: '${env:HOST:-localhost}'}}";
@@ -114,7 +118,7 @@ describe("a redacted effective configuration", () => {
   it("does not mask what only sounds like a secret", () => {
     const plain =
       "extensions: {bearertokenauth: {scheme: Bearer, filename: /etc/token}}\ntoken_file: /etc/t\nmax: 5\ncors: {allowed_headers: [X-Team]}";
-    expect(shown(plain)).not.toContain(MASK);
+    expect(shownAsSent(plain)).not.toContain(MASK);
   });
   it("masks an expression's expanded value everywhere else", () => {
     const text = shown("a: planted-secret\nb: {c: 'x planted-secret y'}", 'a: "${env:S}"');

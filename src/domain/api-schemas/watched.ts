@@ -38,7 +38,7 @@ const examples = z.array(
 
 const varying = z.object({
   path: z.string(),
-  values: z.int().describe("The number of different values."),
+  values: z.int().describe("The number of different values. Among many, a few may be counted as one."),
   outliers: z
     .object({ hosts: z.int(), examples, peers: z.int().describe("The hosts with the usual value.") })
     .nullable()
@@ -81,7 +81,7 @@ const group = z.object({
     ),
   varying: z
     .array(varying)
-    .describe("References and suspected secrets that are known to have different values on the group's hosts."),
+    .describe("References and masked values that are known to have different values on the group's hosts."),
   pipelines: z.array(
     z.object({
       name: z.string(),

@@ -95,7 +95,7 @@ describe("import replaces exactly the secret, and no view keeps a fragment", () 
         .filter(({ text, masked }) => FRAGMENT.test(masked) || masked.split("\n").length !== text.split("\n").length);
       expect(damaged).toEqual([]);
       const logged = secret.includes("\n") ? "" : createRedactor(secretsOfConfig(config))(`refused ${secret}`);
-      const views = [maskSpec({ config }), redactConfig(config, []), redactConfig(config, [config])];
+      const views = [maskSpec({ config }), redactConfig(config)];
       expect(JSON.stringify([found[0]?.replacement, logged, views])).not.toMatch(FRAGMENT);
     };
     fc.assert(fc.property(secretWith(characters), check), { numRuns: 30 });

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { maskFiles } from "../agents/mask-report.ts";
 import { findSecrets } from "../import/secrets.ts";
 import { describeGroups } from "./build-report.ts";
 import type { Group } from "./compare-groups.ts";
-import { canonicalJson, maskFiles, parseCanonical } from "./reported-config.ts";
+import { canonicalJson, parseCanonical } from "./reported-config.ts";
 import { resolvedValues, varyingOf } from "./resolved-values.ts";
 
 type Config = Record<string, unknown>;
@@ -100,7 +101,7 @@ describe("differences", () => {
 describe("unseen settings", () => {
   const extensions = { "opamp/myriarch": { server: { ws: { headers: { Authorization: "[REDACTED]" } } } } };
 
-  test("of a lossy report are its entries without content and its secrets, whatever the component", () => {
+  test("of a lossy report are its entries without content and its masked values, whatever the component", () => {
     const headers = [{ name: "tenant", value: "[REDACTED]" }];
     const processors = { anything: { rules: [{ and: { rules: [], limit: 0 } }], replacement: "${1}", labels: {} } };
     const [{ isExact, unseen } = {}] = report(
@@ -111,6 +112,7 @@ describe("unseen settings", () => {
       unseen: [
         { path: "processors.anything.rules", reason: "omitted" },
         { path: "exporters.otlp_http.headers.tenant", reason: "secret" },
+        { path: "processors.anything.replacement", reason: "secret" },
       ],
     });
   });

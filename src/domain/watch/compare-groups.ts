@@ -1,8 +1,9 @@
 /** Compares a group of watched collectors with the others, and decides whether it is an outlier. */
+import type { ReportedFile } from "../agents/mask-report.ts";
 import { MAX_DIFFERENCES, type WatchedReportGroup } from "../api-schemas/watched.ts";
 import { buildOf } from "../explain/summarize-watched.ts";
 import { findDifferences, type Difference, type Differences } from "./differences.ts";
-import { dumpOf, isExact, rawOf, type ReportedFile } from "./reported-config.ts";
+import { dumpOf, isExact, rawOf } from "./reported-config.ts";
 import { isOutnumbered, type Spread } from "./resolved-values.ts";
 
 export type Group = Pick<WatchedReportGroup, "id" | "serviceName" | "version" | "hosts" | "unhealthy" | "examples"> & {

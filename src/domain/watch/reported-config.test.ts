@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { maskFiles } from "./reported-config.ts";
+import { maskFiles } from "../agents/mask-report.ts";
 
 it.each([
   ["REDACTED", "REDACTED"],

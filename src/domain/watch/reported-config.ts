@@ -1,25 +1,10 @@
-/** The configuration that a watched collector reports: masked for storage, and in the form that its group shares. */
+/** The masked configuration of a watched collector, in the form that its group shares. */
 import { isOpampExtension } from "../fleet/components.ts";
 import { isMap } from "../agents/config-compare.ts";
-import { redactConfig } from "../agents/redact-config.ts";
-import { maskSuspects } from "../secrets/suspects.ts";
+import { RAW, type ReportedFile } from "../agents/mask-report.ts";
 import { hostValuesOf, withPlaceholders } from "./host-values.ts";
 
 type Config = Record<string, unknown>;
-/** `data` is undefined if the file is unreadable. */
-export type ReportedFile = { name: string; data: Config | undefined };
-
-/**
- * With `reports_raw_config`, a collector reports its configuration as written under this name, in addition to the dump
- * of its effective one.
- */
-const RAW = "raw";
-
-/** With the raw file, every expanded variable is shown as its reference. Without it, secrets are found by heuristic. */
-export function maskFiles(files: readonly ReportedFile[]): ReportedFile[] {
-  const written = files.flatMap(({ name, data }) => (name === RAW && data !== undefined ? [data] : []));
-  return files.map(({ name, data }) => ({ name, data: data && (maskSuspects(redactConfig(data, written)) as Config) }));
-}
 
 /** The files without the values of this one host. Empty if one is unreadable, since a part would mislead. */
 export function sharedFiles(

@@ -1,21 +1,26 @@
 /**
  * Compares what references such as `${env:ENDPOINT}` resolve to on the hosts of a group. An exact report shows only the
- * reference, so the server keeps a digest of each value. Different digests prove a difference. Equal ones prove nothing,
- * because secrets are masked first. Values that are masked only on suspicion are compared in the same way.
+ * reference, so the server keeps a short digest of each value. Different digests prove a difference, and equal ones
+ * prove nothing. Masked values are compared in the same way, except for the secrets that the detector recognizes.
  */
 import { hasExpression, isMap } from "../agents/config-compare.ts";
+import type { ReportedFile } from "../agents/mask-report.ts";
 import { redactConfig } from "../agents/redact-config.ts";
 import { MAX_EXAMPLES, type WatchedReportGroup } from "../api-schemas/watched.ts";
 import { MASK } from "../secrets/spans.ts";
 import { valueAt } from "../value-at.ts";
 import { hostValuesOf, withPlaceholders } from "./host-values.ts";
-import { canonicalJson, dumpOf, isExact, rawOf, type ReportedFile } from "./reported-config.ts";
+import { canonicalJson, dumpOf, isExact, rawOf } from "./reported-config.ts";
 import { isOfOpamp } from "./unseen.ts";
 
-const MAX_REFERENCES = 20;
+const MAX_REFERENCES = 50;
+/** 12 bits. So many values share a digest that it cannot confirm a guess, even with the server's key. */
+export const DIGEST_CHARS = 2;
 
 type Files = readonly ReportedFile[];
 type Attributes = Readonly<Record<string, unknown>>;
+/** By the path of each value. */
+export type Digests = Record<string, string> | null;
 type Values = [path: string, value: string][];
 
 const textAt = (config: unknown, path: readonly string[]): string => canonicalJson(valueAt(config, path));
@@ -25,15 +30,30 @@ export const resolvedValues = (reported: Files, masked: Files, attributes: Attri
   ...new Map([...suspectedValues(reported, masked, attributes), ...referencedValues(reported, masked, attributes)]),
 ];
 
+/** The values behind an earlier release's digests are gone, so those digests are only shortened. */
+export function withEarlierDigests(digests: Digests, earlier: Digests): Digests {
+  const shortened = Object.entries(earlier ?? {}).map(([path, it]): [string, string] => [
+    path,
+    it.slice(0, it.indexOf(".") + 1 + DIGEST_CHARS),
+  ]);
+  return earlier === null ? digests : { ...digests, ...Object.fromEntries(shortened) };
+}
+
+/** A report that an earlier release has masked no longer has the value to compare. */
+function isExpanded(config: unknown, path: readonly string[]): boolean {
+  const value = valueAt(config, path);
+  return !hasExpression(value) && !canonicalJson(value).includes(MASK);
+}
+
 function suspectedValues(reported: Files, masked: Files, attributes: Attributes): Values {
   const shown = rawOf(masked) ?? dumpOf(masked);
   const paths = pathsOf(shown, (value) => typeof value === "string" && value.includes(MASK));
   if (paths.length === 0) return [];
-  const raw = rawOf(reported);
-  const plain = redactConfig(raw ?? dumpOf(reported), raw ? [raw] : []) as Record<string, unknown>;
+  const source = rawOf(reported) ?? dumpOf(reported);
+  const plain = redactConfig(source) as Record<string, unknown>;
   const shared = withPlaceholders(plain, hostValuesOf(dumpOf(masked) ?? {}, attributes));
   return paths
-    .filter((path) => textAt(plain, path) !== textAt(shown, path))
+    .filter((path) => !textAt(source, path).includes(MASK) && textAt(plain, path) !== textAt(shown, path))
     .slice(0, MAX_REFERENCES)
     .map((path) => [path.join("."), textAt(shared, path)]);
 }
@@ -42,10 +62,10 @@ function suspectedValues(reported: Files, masked: Files, attributes: Attributes)
 function referencedValues(reported: Files, masked: Files, attributes: Attributes): Values {
   const paths = isExact(masked) ? pathsOf(dumpOf(masked), hasExpression) : [];
   if (paths.length === 0) return [];
-  const dump = redactConfig(dumpOf(reported), []) as Record<string, unknown>;
+  const dump = redactConfig(dumpOf(reported)) as Record<string, unknown>;
   const shared = withPlaceholders(dump, hostValuesOf(dump, attributes));
   return paths
-    .filter((path) => textAt(dump, path) === textAt(shared, path))
+    .filter((path) => isExpanded(dumpOf(reported), path) && textAt(dump, path) === textAt(shared, path))
     .slice(0, MAX_REFERENCES)
     .map((path) => [path.join("."), textAt(dump, path)]);
 }

@@ -1,10 +1,11 @@
 /** The settings of a reported configuration whose values the server cannot see, and so cannot compare. */
 import { hasExpression, isMap } from "../agents/config-compare.ts";
+import type { ReportedFile } from "../agents/mask-report.ts";
 import { UNSEEN_REASONS, type WatchedReportGroup } from "../api-schemas/watched.ts";
 import { isOpampExtension } from "../fleet/components.ts";
 import { untypedNumbers } from "../import/untyped-numbers.ts";
 import { MASK } from "../secrets/spans.ts";
-import { dumpOf, isExact, rawOf, type ReportedFile } from "./reported-config.ts";
+import { dumpOf, isExact, rawOf } from "./reported-config.ts";
 
 type Unseen = WatchedReportGroup["unseen"][number];
 

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
+import { maskFiles } from "../agents/mask-report.ts";
 import { classifyAgent } from "../agents/classify.ts";
 import { findDifferences } from "./differences.ts";
-import { canonicalJson, maskFiles, sharedFiles } from "./reported-config.ts";
+import { canonicalJson, sharedFiles } from "./reported-config.ts";
 import { inputsOf } from "./inputs.ts";
 import { candidatesFor, isFailedCopy, pairSuccessions, type Succession } from "./succession.ts";
 import { defaultUpgradeTarget, findUpgradeEffects } from "./upgrade-findings.ts";

@@ -2,8 +2,10 @@
  * The configurations sent to agents and their results. Each is recorded before it is sent. Effective configurations
  * are stored encrypted, and only a process with `secrets.keyFile` can read them.
  */
+import type { Digests } from "../../domain/watch/resolved-values.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
+import { agentKind } from "./agent-kind.ts";
 
 export type SentBy = "offer" | "resync" | "take_back";
 export type SentConfig = { uid: string; hash: Buffer; by: SentBy };
@@ -142,23 +144,83 @@ export async function readAgentConfig(db: Db, uid: string): Promise<AgentConfigR
   return rows[0];
 }
 
-type SealedConfig = { uid: string; sealed: Buffer };
+/** What the report on watched collectors needs of a configuration. All are null for other agents. */
+export type WatchedFacts = {
+  /** Equal for the hosts of a group. Null if the configuration is unreadable. */
+  fingerprint: string | null;
+  digests: Digests;
+  inputs: string[] | null;
+};
+export type SealedReport = WatchedFacts & { sealed: Buffer };
+
+/** An agent that reported a configuration. The hashes may be newer than its row. */
+export type Reporting = {
+  uid: string;
+  kind: string;
+  attributes: Record<string, unknown>;
+  remoteConfigHash: Buffer | null;
+  appliedConfigHash: Buffer | null;
+  failedConfigHash: Buffer | null;
+};
+export type SentBody = { hash: string; body: Buffer };
+
+/** By UID, the stored configurations that each agent may be running, the likeliest first. */
+export async function readSentBodies(db: Db, agents: readonly Reporting[]): Promise<Map<string, SentBody[]>> {
+  const latest = await db.query<{ uid: string; hash: Buffer | null }>(
+    "select uid, sent_config_hash as hash from agents where uid = any($1::uuid[])",
+    [agents.map(({ uid }) => uid)],
+  );
+  const sent = new Map(latest.rows.map(({ uid, hash }) => [uid, hash]));
+  const hashesOf = (it: Reporting): string[] => [
+    ...new Set(
+      [it.remoteConfigHash, it.appliedConfigHash, sent.get(it.uid), it.failedConfigHash].flatMap(
+        (hash) => hash?.toString("hex") ?? [],
+      ),
+    ),
+  ];
+  const { rows } = await db.query<SentBody>(
+    "select encode(hash, 'hex') as hash, body from configs where hash = any($1::bytea[])",
+    [Array.from(new Set(agents.flatMap(hashesOf)), (hash) => Buffer.from(hash, "hex"))],
+  );
+  const bodies = new Map(rows.map((row) => [row.hash, row]));
+  return new Map(agents.map((it) => [it.uid, hashesOf(it).flatMap((hash) => bodies.get(hash) ?? [])]));
+}
+
+export type StoredReport = Reporting & SealedReport & { lastError: string };
 
 /** One page of the stored effective configurations, in the order of their agents' UIDs. */
-export async function readSealedConfigs(db: Db, after: string | undefined, limit: number): Promise<SealedConfig[]> {
-  const { rows } = await db.query<SealedConfig>(
-    `select uid, effective_config as sealed from agents
-     where effective_config is not null and ($1::uuid is null or uid > $1) order by uid limit $2`,
+export async function readStoredReports(db: Db, after: string | undefined, limit: number): Promise<StoredReport[]> {
+  const { rows } = await db.query<StoredReport>(
+    `select uid, ${agentKind("a")} as kind, attributes, remote_config_hash as "remoteConfigHash",
+        applied_config_hash as "appliedConfigHash", failed_config_hash as "failedConfigHash", effective_config as sealed,
+        watched_config as fingerprint, watched_values as digests, watched_inputs as inputs, last_error as "lastError"
+       from agents a where effective_config is not null and ($1::uuid is null or uid > $1) order by uid limit $2`,
     [after ?? null, limit],
   );
   return rows;
 }
 
+/** Also drops the health report, which has the errors of components. A newer error is never overwritten. */
+export async function replaceError(db: Db, { uid, lastError }: StoredReport, next: string): Promise<void> {
+  await db.query(
+    "update agents set last_error = $3, health = null where uid = $1 and last_error = $2 and kind <> 'updater'",
+    [uid, lastError, next],
+  );
+}
+
 /** False when the row has changed since it was read: a newer report is never overwritten. */
-export async function replaceSealedConfig(db: Db, { uid, sealed }: SealedConfig, next: Buffer): Promise<boolean> {
+export async function replaceReport(db: Db, { uid, sealed }: StoredReport, next: SealedReport): Promise<boolean> {
   const { rowCount } = await db.query(
-    "update agents set effective_config = $3 where uid = $1 and effective_config = $2",
-    [uid, sealed, next],
+    `update agents set effective_config = $3, watched_config = $4, watched_values = $5, watched_inputs = $6
+      where uid = $1 and effective_config = $2`,
+    [
+      uid,
+      sealed,
+      next.sealed,
+      next.fingerprint,
+      next.digests && jsonb(next.digests),
+      next.inputs && jsonb(next.inputs),
+    ],
   );
   return rowCount === 1;
 }

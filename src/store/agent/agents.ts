@@ -14,6 +14,7 @@ import { SAME_HOST_CREDENTIAL } from "../auth/host-credentials.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { isListening } from "../listen.ts";
+import type { SealedReport } from "./agent-config.ts";
 import { agentKind } from "./agent-kind.ts";
 
 /**
@@ -71,12 +72,6 @@ export type AgentRecord = {
   pipelines: string[] | null;
   /** Whether the effective configuration has a pipeline that receives data. */
   receivesData?: boolean;
-  /** The fingerprint of a watched collector's configuration. */
-  watchedConfig?: string | null;
-  /** The digests of the values of its references, by path. */
-  watchedValues?: Record<string, string> | null;
-  /** Its ports, and the digests of its other inputs. */
-  watchedInputs?: string[] | null;
   collectorUid: string | null;
   /** Set while an updater reports unexpected restarts of its collector. */
   collectorRestarts?: TrackedRestarts | null;
@@ -85,10 +80,9 @@ export type AgentRecord = {
   /** The replica that last had the agent's connection, or null if that replica is dead. Set only by `loadAgents`. */
   replica?: string | null;
 };
-export type AgentWrite = { record: AgentRecord; effectiveConfig: Buffer | null };
+export type AgentWrite = { record: AgentRecord; report: SealedReport | undefined };
 
-const COLUMNS = `uid, ${agentKind("a")} as kind, kind_reason as "kindReason", watched_config as "watchedConfig",
-  watched_values as "watchedValues", watched_inputs as "watchedInputs",
+const COLUMNS = `uid, ${agentKind("a")} as kind, kind_reason as "kindReason",
   credential, credential_labels as "credentialLabels", server_address as "serverAddress", certificate,
   host_name as "hostName", service_name as "serviceName", version, os, arch, attributes, capabilities, connected,
   last_seen_at as "lastSeenAt", sequence_num::text as "sequenceNum", healthy, healthy_since as "healthySince",
@@ -139,9 +133,9 @@ const WRITTEN: readonly Column[] = [
   ["uid", "uuid", ({ record }) => record.uid],
   ["kind", "text", ({ record }) => (record.kind === "watched" ? "unknown" : record.kind)],
   ["watched", "boolean", ({ record }) => record.kind === "watched"],
-  ["watched_config", "text", ({ record }) => record.watchedConfig ?? null],
-  ["watched_values", "jsonb", ({ record }) => json(record.watchedValues)],
-  ["watched_inputs", "jsonb", ({ record }) => json(record.watchedInputs)],
+  ["watched_config", "text", ({ report }) => report?.fingerprint ?? null],
+  ["watched_values", "jsonb", ({ report }) => json(report?.digests)],
+  ["watched_inputs", "jsonb", ({ report }) => json(report?.inputs)],
   ["kind_reason", "text", ({ record }) => record.kindReason],
   ["credential", "text", ({ record }) => record.credential],
   ["credential_labels", "jsonb", ({ record }) => json(record.credentialLabels)],
@@ -180,7 +174,7 @@ const WRITTEN: readonly Column[] = [
   ["collector_restarts", "jsonb", ({ record }) => json(record.collectorRestarts ?? null)],
   ["update_attempt", "jsonb", ({ record }) => json(record.updateAttempt)],
   ["package_status", "jsonb", ({ record }) => json(record.packageStatus)],
-  ["effective_config", "bytea", ({ effectiveConfig }) => effectiveConfig],
+  ["effective_config", "bytea", ({ report }) => report?.sealed ?? null],
 ];
 /** Array columns are sent as JSON, because `unnest` would flatten an array of arrays. */
 const ARRAYS: Readonly<Record<string, string>> = {
@@ -195,7 +189,12 @@ const ARRAYS: Readonly<Record<string, string>> = {
 const SPECIAL: Readonly<Record<string, string>> = {
   connected: `case when excluded.connected then true
     when agents.replica is not distinct from excluded.replica then false else agents.connected end`,
-  effective_config: "coalesce(excluded.effective_config, agents.effective_config)",
+  ...Object.fromEntries(
+    ["effective_config", "watched_config", "watched_values", "watched_inputs"].map((name) => [
+      name,
+      `case when excluded.effective_config is null then agents.${name} else excluded.${name} end`,
+    ]),
+  ),
 };
 const HAS_LOST_CONFIG = "(excluded.remote_config_hash is null and agents.remote_config_hash is not null)";
 const unhealthySince = (old: string, isHealthy: string, now: string): string =>

@@ -221,7 +221,7 @@ test("hosts' client certificates are announced once for each day, until they are
     const credential = { name: `cert:${name}`, title: name, labels: {}, succeeds: [], endsAtMs: undefined };
     const record = blankRecord(uid, credential, new Date(nowMs + seen * DAY_MS));
     record.certificate = { fromMs: nowMs + from * DAY_MS, toMs: nowMs + to * DAY_MS };
-    return writeAgents(db.pool, [{ record, effectiveConfig: null }], "replica", now());
+    return writeAgents(db.pool, [{ record, report: undefined }], "replica", now());
   };
   onTestFinished(async () => void (await db.pool.query("delete from agents")));
   const agents = ["a", "a", "b", "c"].map((name) => ({ name, uid: randomUUID() }));

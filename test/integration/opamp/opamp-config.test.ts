@@ -194,6 +194,25 @@ describe("drift", () => {
     await until(agent, "no drift again", ({ drift }) => Array.isArray(drift) && drift.length === 0);
   });
 
+  it("is found in a masked value, but not against a configuration that came after the report", async () => {
+    const agent = start();
+    await described(agent);
+    const withTeam = (team: string): string => `processors: {resource: {attributes: [{key: team, value: ${team}}]}}\n`;
+    const apply = async (team: string, count: number): Promise<void> => {
+      const hash = await offer(agent, withTeam(team));
+      await received(agent, count);
+      say(agent, hash, 1);
+      await until(agent, "applied", (it) => it["state"] === "applied" && it["hash"] === hash.toString("hex"));
+    };
+    await apply("shop", 1);
+    agent.report(effective(withTeam("local")));
+    await expect.poll(async () => (await configOf(agent))["drift"]).toEqual(["processors.resource.attributes.0.value"]);
+    expect((await get(agent, "/config"))["diff"]).toMatch(/^\+\s+value: "\[masked\]"$/m);
+    // The merged file stays the same, so the supervisor neither restarts the collector nor reports again.
+    await apply("local", 2);
+    await expect.poll(async () => (await configOf(agent))["drift"]).toEqual([]);
+  });
+
   it("that an older release stored is checked again when the server starts, also for offline hosts", async () => {
     const sent = `receivers: {hostmetrics: {scrapers: {cpu: {}}}}\n${SENT}`;
     const shown = sent.replace("{scrapers: {cpu: {}}}", "{timeout: 0s}");
@@ -257,7 +276,8 @@ describe("a crash log in status and health", () => {
     await received(agent, 1);
     const info = `{"level":"info","msg":"planted"}\n`.repeat(120);
     const said = `Agent exited unexpectedly\nCollector log tail:\n${info}Error: dial "planted": bind: permission denied`;
-    agent.report({ health: health(false, { lastError: said }) });
+    const componentHealthMap = new Map([["pipeline:traces", health(false, { lastError: "no planted" })]]);
+    agent.report({ health: health(false, { lastError: said, componentHealthMap }) });
     say(agent, hash, 3, said);
     await until(agent, "failed", ({ state }) => state === "failed");
     const cause: unknown = expect.stringContaining("bind: permission denied");
@@ -516,7 +536,8 @@ service: {pipelines: {traces: {}}}
       [agent.client.instanceUid],
     );
     const opened = createConfigCipher([opamp.key]).open(rows[0]?.sealed ?? Buffer.alloc(0));
-    expect(opened?.toString("utf8")).toContain("planted-url-pass");
+    expect(opened?.toString("utf8")).toContain("https://u:${env:PASS}@backend.example.com");
+    expect(opened?.toString("utf8")).not.toContain("planted");
   });
 });
 

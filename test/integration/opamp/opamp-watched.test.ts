@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
+import { rewriteStored } from "../../../src/api/opamp/effective-config/rewrite-stored.ts";
 import { mergeSuccessions } from "../../../src/api/opamp/watched/forget-watched.ts";
 import { agentCommandRoutes } from "../../../src/api/routes/agent/agent-commands.ts";
 import { watchedRoutes } from "../../../src/api/routes/agent/watched.ts";
@@ -7,7 +8,7 @@ import type { WatchedReport } from "../../../src/domain/api-schemas/watched.ts";
 import { FORGET_WATCHED_MS } from "../../../src/domain/watch/succession.ts";
 import { eventually } from "../../support/eventually.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../../support/worlds/opamp.ts";
+import { description, health, newUid, silentLog, startAgent, startOpamp } from "../../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent, Transport } from "../../support/worlds/opamp.ts";
 
 const EXTENSION = 0x6c05n;
@@ -326,6 +327,79 @@ describe("a watched collector", () => {
     expect((await listed(2, "")).map(({ hostName }) => hostName)).toEqual(["otel-y8", "web-1"]);
     aheadMs += FORGET_WATCHED_MS.machine;
     expect(await listed(1, "")).toMatchObject([{ hostName: "otel-y8" }]);
+  });
+});
+
+describe("a dump with expanded tokens", () => {
+  const PLANTED = /7c9e6679|tiger|918273/;
+  const dumpOf = (tenant: string): string => `
+receivers: {prometheus: {config: {scrape_configs: [{job_name: app, params: {id: [tiger]}}]}}}
+processors: {resource: {attributes: [{key: tenant, action: upsert, value: ${tenant}}]}}
+exporters: {otlp_http: {endpoint: "https://backend.example.com/7c9e6679-7425-40de-944b-e07fc1f90ae7/v1"}}
+service: {pipelines: {metrics: {receivers: [prometheus], processors: [resource], exporters: [otlp_http]}}}`;
+  const cipher = createConfigCipher(KEYS);
+  type Stored = { sealed: Buffer; fingerprint: string; digests: Record<string, string> };
+  const stored = async (): Promise<Stored[]> => {
+    const text = `select effective_config as sealed, watched_config as fingerprint, watched_values as digests
+      from agents order by host_name`;
+    return (await api.database.pool.query<Stored>(text)).rows;
+  };
+  const opened = async (): Promise<string> => (await stored()).map(({ sealed }) => cipher.open(sealed)).join();
+  async function shown(): Promise<string> {
+    const report = await get<WatchedReport>("/watched/report");
+    const groups = await Promise.all(report.groups.map(({ id }) => get(`/watched/groups/${id}`)));
+    return JSON.stringify([report, groups]);
+  }
+
+  it("is neither stored nor shown, and the host with another value is still found", async () => {
+    for (const [at, tenant] of ["918273", "918273", "tiger"].entries()) start(`web-${at}`, { config: dumpOf(tenant) });
+    await listed(3);
+    for (const text of [await opened(), await shown()]) {
+      expect(text).toContain("https://backend.example.com/[masked]/v1");
+      expect(text).not.toMatch(PLANTED);
+    }
+    expect((await get<WatchedReport>("/watched/report")).groups).toMatchObject([
+      {
+        varying: [{ path: "processors.resource.attributes.0.value", outliers: { examples: [{ hostName: "web-2" }] } }],
+      },
+    ]);
+  });
+
+  it("that an earlier release stored is rewritten with the error of its offline collector", async () => {
+    const agent = start("web-1");
+    const [row] = await listed(1);
+    await agent.stop();
+    await listed(0);
+    const { pool } = api.database;
+    await pool.query("update agents set effective_config = $1, healthy = false, last_error = $2, health = $3", [
+      cipher.seal(Buffer.from(JSON.stringify([{ name: "", body: configOf() }]))),
+      "request to https://a.test/tiger failed",
+      Buffer.from("tiger"),
+    ]);
+    await rewriteStored(pool, KEYS, silentLog);
+    expect(await get(`/agents/${row?.uid}`)).toMatchObject({ lastError: "request to https://a.test/[masked] failed" });
+    expect((await pool.query("select health from agents")).rows).toEqual([{ health: null }]);
+  });
+
+  it("that an earlier release stored is not shown, and is rewritten with its fingerprint and digests", async () => {
+    const agent = start("web-1", { config: dumpOf("tiger") });
+    await listed(1);
+    const [fresh] = await stored();
+    const { pool } = api.database;
+    await pool.query("update agents set effective_config = $1, watched_config = 'guessable', watched_values = $2", [
+      cipher.seal(Buffer.from(JSON.stringify([{ name: "", body: dumpOf("tiger") }]))),
+      { earlier: "key.0123456789ab" },
+    ]);
+    expect(await shown()).not.toMatch(PLANTED);
+    expect(await rewriteStored(pool, KEYS, silentLog)).toEqual({ masked: 1, resealed: 0 });
+    expect(await rewriteStored(pool, KEYS, silentLog)).toEqual({ masked: 0, resealed: 0 });
+    // A disconnect writes the whole row, and must not bring anything back.
+    await agent.stop();
+    await listed(0);
+    expect(await opened()).not.toMatch(PLANTED);
+    expect(await stored()).toMatchObject([
+      { fingerprint: fresh?.fingerprint, digests: { ...fresh?.digests, earlier: "key.01" } },
+    ]);
   });
 });
 

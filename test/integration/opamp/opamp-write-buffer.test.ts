@@ -42,6 +42,7 @@ beforeEach(() => {
     registry,
     replica: REPLICA,
     now: () => new Date(),
+    sealReports: async () => new Map(),
     beforeWrite: async () => beforeWrite(),
     onLinks: () => undefined,
     onWritten: () => undefined,

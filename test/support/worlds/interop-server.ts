@@ -61,6 +61,7 @@ export type InteropServer = {
   pool: Pool;
   authority: SigningAuthority;
   enrollmentTokenFile: string;
+  keyFile: string;
   /** The enrollment token in that file. */
   token: string;
   agents(hostName: string): Promise<AgentRow[]>;
@@ -110,7 +111,7 @@ export async function startInteropServer(settings: object = {}): Promise<Interop
       depots: tokens,
     });
     await configure(server.configFile);
-    const written = parse(await readFile(server.configFile, "utf8")) as object;
+    const written = parse(await readFile(server.configFile, "utf8")) as { secrets: { keyFile: string } };
     await writeYaml(server.configFile, { ...written, ...settings });
     const startApi = (): Promise<Program> =>
       startProgram({
@@ -130,6 +131,7 @@ export async function startInteropServer(settings: object = {}): Promise<Interop
       pool,
       authority,
       enrollmentTokenFile: credentials.enrollmentTokenFile,
+      keyFile: written.secrets.keyFile,
       token: (token ?? "").trim(),
       ...rows(pool, authority, join(dataDir, "server", "staging")),
       restart: async (between) => {

@@ -4,8 +4,7 @@
  * stored in rows, so another process can take it over.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { parseDocument } from "yaml";
-import { compareConfig, driftOf, isMap } from "../../../domain/agents/config-compare.ts";
+import { compareConfig, driftOf } from "../../../domain/agents/config-compare.ts";
 import {
   lockDriftDue,
   requeueDrifted,
@@ -15,7 +14,7 @@ import {
 } from "../../../store/agent/agent-config.ts";
 import { notifyAgentChanges } from "../../../store/agent/agents.ts";
 import { keyedTransaction, type Pool } from "../../../store/database.ts";
-import { readEffective, readMap } from "./effective-config.ts";
+import { parseSent, readEffective } from "./effective-config.ts";
 import type { ConfigCipher } from "./encryption.ts";
 import { createSectionReader } from "./section-reader.ts";
 
@@ -95,14 +94,14 @@ type Evaluate = (one: DriftCase) => DriftVerdict;
  * missing or unreadable.
  */
 function createEvaluator(seal: ConfigCipher, onError: Deps["onError"]): Evaluate {
-  const [readRunning, readSent] = [createSectionReader(readMap), createSectionReader(parseSent)];
+  const readSent = createSectionReader(parseSent);
   const compare: Evaluate = ({ uid, effective, of, body, isAcknowledged }) => {
     const none = { uid, of: null, paths: null };
     if (effective === null || of === null || body === null) return none;
-    const running = readEffective(seal, effective, readRunning);
+    const running = readEffective(seal, effective, [body]);
     const sent = readSent(body.toString("utf8"));
     if (running?.merged === undefined || sent === undefined) return none;
-    const paths = driftOf(compareConfig(sent, running.merged), isAcknowledged);
+    const paths = driftOf(compareConfig(sent, running.merged, running.masksFor(of.toString("hex"))), isAcknowledged);
     return paths === null ? none : { uid, of, paths: paths.slice(0, MAX_PATHS).map((path) => path.slice(0, 500)) };
   };
   return (one) => {
@@ -114,11 +113,4 @@ function createEvaluator(seal: ConfigCipher, onError: Deps["onError"]): Evaluate
       return { uid: one.uid, of: null, paths: null };
     }
   };
-}
-
-/** The server rendered this configuration itself, so it needs none of the limits of `readMap`. */
-function parseSent(text: string): Record<string, unknown> | undefined {
-  const document = parseDocument(text, { uniqueKeys: false });
-  const data: unknown = document.errors.length === 0 ? document.toJS() : undefined;
-  return isMap(data) ? data : undefined;
 }

@@ -43,8 +43,7 @@ describe("an effective configuration", () => {
     "a:\n- 1\nb: 2\n",
     "",
   ])("%j is parsed the same by sections as in one piece", (body) => {
-    const it = sealed(["", body]);
-    expect(readEffective(seal, it, createSectionReader(readMap))).toEqual(readEffective(seal, it));
+    expect(createSectionReader(readMap)(body)).toEqual(readMap(body));
   });
   it("shares the parsed sections that two hosts have in common", () => {
     const read = createSectionReader(readMap);

@@ -1,36 +1,66 @@
-/**
- * Decrypts and parses an effective configuration. The result contains host secrets and must not be logged or stored.
- */
+/** Decrypts and parses a stored effective configuration. */
 import { parseDocument } from "yaml";
 import { z } from "zod";
-import { isMap } from "../../../domain/agents/config-compare.ts";
+import { isMap, type Masks } from "../../../domain/agents/config-compare.ts";
 import { EXACT_INTEGERS } from "../../../domain/agents/exact-integers.ts";
+import { maskFiles, type ReportedFile } from "../../../domain/agents/mask-report.ts";
+import { parseCanonical } from "../../../domain/watch/reported-config.ts";
 import type { ConfigCipher } from "./encryption.ts";
-import type { ReadMap } from "./section-reader.ts";
 
-const files = z.array(z.object({ name: z.string(), body: z.string() }));
+const storedFiles = z.array(
+  z.object({ name: z.string(), body: z.string(), maskedFor: z.array(z.string()).optional() }),
+);
+/**
+ * `maskedFor`: the hashes of the sent configurations whose values were kept. With it, `body` is JSON, or empty if the
+ * file was unreadable. Without it, the file is as it was reported, or as release 0.6.0 or earlier stored it.
+ */
+export type StoredFile = z.output<typeof storedFiles>[number];
+
+export const storedFilesOf = (plain: Buffer): StoredFile[] => storedFiles.parse(JSON.parse(plain.toString("utf8")));
+export const isMasked = (files: readonly StoredFile[]): boolean => files.every((it) => it.maskedFor !== undefined);
 
 export type Effective = {
-  /** The files in merge order. `data` is undefined if a file is not a readable YAML map. */
-  files: { name: string; data: Record<string, unknown> | undefined }[];
+  /** The files in merge order. */
+  files: ReportedFile[];
   /** All files merged into one configuration. Undefined if any file is unreadable. */
   merged: Record<string, unknown> | undefined;
+  /** What its masks mean beside the sent configuration with this hash. */
+  masksFor: (hash: string) => Masks;
 };
 
-/** Undefined if the encryption key is no longer available. */
-export function readEffective(seal: ConfigCipher, sealed: Buffer, read: ReadMap = readMap): Effective | undefined {
+/**
+ * Undefined if the encryption key is no longer available. A report that an earlier release stored is masked here, for
+ * the configurations in `sent`.
+ */
+export function readEffective(seal: ConfigCipher, sealed: Buffer, sent: readonly Buffer[] = []): Effective | undefined {
   const plain = seal.open(sealed);
   if (plain === undefined) return undefined;
   // The entry with the empty name is merged last.
-  const sorted = files
-    .parse(JSON.parse(plain.toString("utf8")))
-    .toSorted((a, b) => (a.name === "" ? 1 : b.name === "" ? -1 : a.name < b.name ? -1 : 1))
-    .map(({ name, body }) => ({ name, data: read(body) }));
+  const stored = storedFilesOf(plain).toSorted((a, b) =>
+    a.name === "" ? 1 : b.name === "" ? -1 : a.name < b.name ? -1 : 1,
+  );
+  const sorted = isMasked(stored)
+    ? stored.map(({ name, body }) => ({
+        name,
+        data: body === "" ? undefined : (parseCanonical(body) as ReportedFile["data"]),
+      }))
+    : maskFiles(
+        stored.map(({ name, body }) => ({ name, data: readMap(body) })),
+        sent.flatMap((body) => parseSent(body.toString("utf8")) ?? []),
+      );
   const readable = sorted.every(({ data }) => data !== undefined);
   const merged = readable
     ? sorted.reduce<Record<string, unknown>>((all, { data }) => mergeMaps(all, data ?? {}), {})
     : undefined;
-  return { files: sorted, merged };
+  const masksFor = (hash: string): Masks => (stored[0]?.maskedFor?.includes(hash) === false ? "unknown" : "differ");
+  return { files: sorted, merged, masksFor };
+}
+
+/** The server rendered this configuration itself, so it needs none of the limits of `readMap`. */
+export function parseSent(text: string): Record<string, unknown> | undefined {
+  const document = parseDocument(text, { uniqueKeys: false });
+  const data: unknown = document.errors.length === 0 ? document.toJS() : undefined;
+  return isMap(data) ? data : undefined;
 }
 
 /** Larger files are not parsed, because parsing YAML blocks the event loop. A small pipeline takes about 4 KiB. */

@@ -1,4 +1,4 @@
-/** Encrypts effective configurations at rest, because they contain the hosts' expanded secrets. */
+/** Encrypts effective configurations at rest, because they can contain secrets that were written into a file. */
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, randomBytes, type KeyObject } from "node:crypto";
 import { currentOf, keyInUse, type Keys } from "../../../domain/config/rotation.ts";
 

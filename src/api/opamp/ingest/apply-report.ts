@@ -2,7 +2,7 @@
  * Applies a message to the server's record of an agent. String lengths are limited here, because agents are untrusted.
  */
 import type { AgentScope } from "../../../domain/agents/agent-change.ts";
-import { agentErrorText } from "../../../domain/agents/agent-error.ts";
+import { agentErrorText, collectorErrorText } from "../../../domain/agents/agent-error.ts";
 import { identityOf } from "../../../domain/agents/build-identity.ts";
 import { classifyAgent } from "../../../domain/agents/classify.ts";
 import { reviewCleanExit, type ConfigHealth } from "../../../domain/agents/clean-exit.ts";
@@ -76,9 +76,6 @@ export const blankRecord = (
   componentsHash: null,
   pipelines: null,
   receivesData: false,
-  watchedConfig: null,
-  watchedValues: null,
-  watchedInputs: null,
   collectorUid: null,
   updateAttempt: null,
   packageStatus: null,
@@ -274,6 +271,16 @@ function applyComponents(record: AgentRecord, said: Uint8Array): boolean {
   return !isSame;
 }
 
+const hasError = ({ lastError, componentHealthMap }: ComponentHealth): boolean =>
+  lastError !== "" || [...componentHealthMap.values()].some(hasError);
+
+/** The errors of a collector's components can quote expanded values, and nothing reads them. */
+const withoutErrors = (health: ComponentHealth): ComponentHealth => ({
+  ...health,
+  lastError: "",
+  componentHealthMap: new Map(Array.from(health.componentHealthMap, ([name, part]) => [name, withoutErrors(part)])),
+});
+
 function applyHealth(record: AgentRecord, health: ComponentHealth, rawHealth: Buffer | undefined, now: Date): void {
   Object.assign(record, healthAfter(record, health, now));
   // Update steps are reported as components, but a failed step does not make the updater unhealthy.
@@ -285,11 +292,14 @@ function applyHealth(record: AgentRecord, health: ComponentHealth, rawHealth: Bu
       ? pipelinesOf(health.componentHealthMap.keys()).map((name) => name.slice(0, MAX_NAME_CHARS))
       : null;
   record.healthStatus = health.status.slice(0, MAX_NAME_CHARS);
-  record.lastError = agentErrorText(health.lastError);
-  // Keep the raw bytes, so that the fast path can recognize an identical report. Re-encode if the error was redacted.
-  const isRedacted = record.lastError !== health.lastError;
+  const isOurs = record.kind === "updater";
+  record.lastError = (isOurs ? agentErrorText : collectorErrorText)(health.lastError);
+  // Keep the raw bytes, so that the fast path can recognize an identical report. Re-encode if an error was redacted.
+  const hasPartErrors = !isOurs && [...health.componentHealthMap.values()].some(hasError);
   const raw =
-    rawHealth === undefined || isRedacted ? encodeHealth({ ...health, lastError: record.lastError }) : rawHealth;
+    rawHealth === undefined || hasPartErrors || record.lastError !== health.lastError
+      ? encodeHealth({ ...(hasPartErrors ? withoutErrors(health) : health), lastError: record.lastError })
+      : rawHealth;
   record.health = raw.length > MAX_HEALTH_BYTES ? null : Buffer.from(raw);
   if (record.kind !== "updater") return;
   const [update, restarts] = [

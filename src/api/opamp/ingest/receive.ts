@@ -12,9 +12,8 @@ import { applyReport, blankRecord } from "./apply-report.ts";
 import { CLOSE, MAX_MESSAGE_BYTES, type Connection, type Agent } from "../transport/connection.ts";
 import { tryFastPath } from "./fast-path.ts";
 import type { WriteBuffer } from "./write-buffer.ts";
-import type { ConfigCipher } from "../effective-config/encryption.ts";
-import type { AgentRecord } from "../../../store/agent/agents.ts";
-import { reportedFiles, type MaskConfig } from "../watched/mask-config.ts";
+import type { StoredFile } from "../effective-config/effective-config.ts";
+import { reportedFiles } from "../effective-config/mask-config.ts";
 import type { ConnectionIdentity } from "../admission/connection-identity.ts";
 
 export type Receive = {
@@ -27,8 +26,6 @@ export type Receive = {
 type Deps = {
   who: ConnectionIdentity;
   fold: WriteBuffer;
-  seal: ConfigCipher;
-  maskConfig: MaskConfig;
   /** Sent once per connection. */
   capabilities: bigint;
   now: () => Date;
@@ -48,7 +45,9 @@ type Deps = {
 /** Frames of one connection that may wait while its row is read. */
 const MAX_WAITING = 64;
 const MAX_WAITING_BYTES = 2 * MAX_MESSAGE_BYTES;
-const MAX_EFFECTIVE_CONFIG_BYTES = 4 * 1024 ** 2;
+const MAX_EFFECTIVE_CONFIG_CHARS = 4 * 1024 ** 2;
+/** What storing one file costs besides its name and text. */
+const FILE_OVERHEAD_CHARS = 300;
 
 export function createReceive(deps: Deps): Receive {
   return {
@@ -155,13 +154,12 @@ function fold(
     const wasWatched = record.kind === "watched";
     const source = { rawHealth: rawHealth(message, data), watchOnly: connection.credential.watchOnly };
     const changes = applyReport(record, message, deps.now(), source);
-    // An agent that just became watched must resend its configuration, because the stored one is not masked.
+    // An agent that just became watched must resend its configuration, because the stored one has no group.
     missing ||= !wasWatched && record.kind === "watched" && agent.hasRow && message.effectiveConfig === undefined;
     deps.onReport(agent, message);
     // A reconnect alone counts as a change, because the row records which replica has the connection.
     if (!attached && changes.statusOnly !== undefined) deps.fold.changedStatus(agent, changes.statusOnly);
-    else if (changes.any || attached)
-      deps.fold.changed(agent, { identity: changes.identity, ...sealed(message, record, deps) });
+    else if (changes.any || attached) deps.fold.changed(agent, { identity: changes.identity, files: filesOf(message) });
     else deps.fold.heard(agent);
   }
   if (!missing && described) agent.askedFull = false;
@@ -176,13 +174,8 @@ function rawHealth({ health }: AgentToServer, data: Buffer): Buffer | undefined 
   return scan === undefined || scan.healthAt < 0 ? undefined : data.subarray(scan.healthAt, scan.healthEnd);
 }
 
-function sealed({ effectiveConfig }: AgentToServer, record: AgentRecord, deps: Deps): { effectiveConfig?: Buffer } {
+function filesOf({ effectiveConfig }: AgentToServer): StoredFile[] | undefined {
   const files = reportedFiles(effectiveConfig);
-  if (files.length === 0) return {};
-  const masked = record.kind === "watched" ? deps.maskConfig(files, record.attributes) : undefined;
-  record.watchedConfig = masked?.fingerprint ?? null;
-  record.watchedValues = masked?.digests ?? null;
-  record.watchedInputs = masked?.inputs ?? null;
-  const plain = Buffer.from(JSON.stringify(masked?.files ?? files));
-  return plain.length > MAX_EFFECTIVE_CONFIG_BYTES ? {} : { effectiveConfig: deps.seal.seal(plain) };
+  const size = files.reduce((sum, { name, body }) => sum + name.length + body.length + FILE_OVERHEAD_CHARS, 0);
+  return files.length === 0 || size > MAX_EFFECTIVE_CONFIG_CHARS ? undefined : files;
 }

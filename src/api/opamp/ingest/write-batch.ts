@@ -11,12 +11,14 @@ import {
   type ConnectionEvent,
   type LinkChange,
 } from "../../../store/agent/agents.ts";
+import type { SealedReport } from "../../../store/agent/agent-config.ts";
 import { correctIdentities, readIdentities } from "../../../store/agent/collector-identity.ts";
 import type { Db } from "../../../store/database.ts";
+import type { StoredFile } from "../effective-config/effective-config.ts";
 import type { Agent } from "../transport/connection.ts";
 
-/** `isWhole`: more than health and package status changed. */
-export type Pending = { scope: AgentScope; isWhole: boolean; effectiveConfig: Buffer | undefined };
+/** `isWhole`: more than health and package status changed. `files`: a reported configuration, not yet masked. */
+export type Pending = { scope: AgentScope; isWhole: boolean; files: readonly StoredFile[] | undefined };
 export type Batch = ReadonlyMap<Agent, Pending>;
 type Entry = [Agent, Pending];
 
@@ -56,7 +58,7 @@ export async function writeStatusBatch(
 export async function writeWholeBatch(
   tx: Db,
   batch: Batch,
-  events: readonly ConnectionEvent[],
+  { events, reports }: { events: readonly ConnectionEvent[]; reports: ReadonlyMap<string, SealedReport> },
   replica: string,
   now: Date,
 ): Promise<LinkChange[]> {
@@ -65,9 +67,7 @@ export async function writeWholeBatch(
   const written = await withoutDeleted(tx, batch);
   const identities = await readIdentities(tx, renamed);
   for (const part of partsOf(written)) {
-    const writes = part.flatMap(([{ record }, { effectiveConfig = null }]) =>
-      record ? [{ record, effectiveConfig }] : [],
-    );
+    const writes = part.flatMap(([{ uid, record }]) => (record ? [{ record, report: reports.get(uid) }] : []));
     await writeAgents(tx, writes, replica, now);
   }
   const links = renamed.length === 0 ? [] : await relink(tx, renamed);

@@ -8,15 +8,17 @@ import { widerScope } from "../../../domain/agents/agent-change.ts";
 import type { ConnectionChange } from "../../../domain/agents/connection-history.ts";
 import { touchAgents, type Beat, type ConnectionEvent, type LinkChange } from "../../../store/agent/agents.ts";
 import { keyedTransaction, type Pool } from "../../../store/database.ts";
+import type { SealReports } from "../effective-config/seal-reports.ts";
 import type { StatusScope } from "./apply-report.ts";
 import { createConnectionLog, type ConnectionLog } from "./connection-log.ts";
 import type { Registry } from "./registry.ts";
 import type { Agent } from "../transport/connection.ts";
 import { MAX_ROWS, writeStatusBatch, writeWholeBatch, type Batch, type Pending } from "./write-batch.ts";
 
+type More = { identity?: boolean; files?: Pending["files"] };
 export type WriteBuffer = {
-  /** `identity`: kind, host or attributes changed, so links are reevaluated. `effectiveConfig`: encrypted bytes. */
-  changed(agent: Agent, more?: { identity?: boolean; effectiveConfig?: Buffer }): void;
+  /** `identity`: kind, host or attributes changed, so links are reevaluated. `files`: its configuration. */
+  changed(agent: Agent, more?: More): void;
   /** Buffers a change of only the agent's health and package status. */
   changedStatus(agent: Agent, scope: StatusScope): void;
   /**
@@ -36,6 +38,7 @@ type Deps = {
   registry: Registry;
   replica: string;
   now: () => Date;
+  sealReports: SealReports;
   /** Resolves when agent rows may name this replica as the holder of their connection. */
   beforeWrite: () => Promise<void>;
   onLinks: (changes: LinkChange[]) => void;
@@ -78,13 +81,13 @@ class Batches implements WriteBuffer {
     this.timer.unref();
   }
 
-  changed(agent: Agent, more: { identity?: boolean; effectiveConfig?: Buffer } = {}): void {
+  changed(agent: Agent, more: More = {}): void {
     const scope = more.identity === true ? "identity" : "status";
-    this.add(agent, { scope, isWhole: true, effectiveConfig: more.effectiveConfig });
+    this.add(agent, { scope, isWhole: true, files: more.files });
   }
 
   changedStatus(agent: Agent, scope: StatusScope): void {
-    this.add(agent, { scope, isWhole: false, effectiveConfig: undefined });
+    this.add(agent, { scope, isWhole: false, files: undefined });
   }
 
   private add(agent: Agent, pending: Pending): void {
@@ -164,7 +167,7 @@ class Batches implements WriteBuffer {
 
   /** Two transactions, so that each locks its rows in the order of their UIDs. */
   private async writeBatch(batch: Batch, events: readonly ConnectionEvent[]): Promise<void> {
-    const { pool, replica, now, onLinks } = this.deps;
+    const { pool, replica, now, onLinks, sealReports } = this.deps;
     const statuses = new Map(Array.from(batch).filter(([, { isWhole }]) => !isWhole));
     const hasMore = (agent: Agent): boolean => this.dirty.get(agent)?.isWhole === true;
     const missed =
@@ -173,7 +176,10 @@ class Batches implements WriteBuffer {
         : await keyedTransaction(pool, (tx) => writeStatusBatch(tx, statuses, hasMore, replica, now()));
     const rest = new Map([...Array.from(batch).filter(([, { isWhole }]) => isWhole), ...missed]);
     if (rest.size === 0 && events.length === 0) return;
-    const links = await keyedTransaction(pool, (tx) => writeWholeBatch(tx, rest, events, replica, now()));
+    const reports = await sealReports(
+      Array.from(rest).flatMap(([{ record }, { files }]) => (record && files ? { agent: record, files } : [])),
+    );
+    const links = await keyedTransaction(pool, (tx) => writeWholeBatch(tx, rest, { events, reports }, replica, now()));
     if (links.length > 0) onLinks(links);
   }
 
@@ -225,7 +231,7 @@ class Batches implements WriteBuffer {
 const merged = (older: Pending, newer: Pending): Pending => ({
   scope: widerScope(older.scope, newer.scope),
   isWhole: older.isWhole || newer.isWhole,
-  effectiveConfig: newer.effectiveConfig ?? older.effectiveConfig,
+  files: newer.files ?? older.files,
 });
 
 const beatOf = ({ uid, record }: Agent, health: boolean): Beat[] =>

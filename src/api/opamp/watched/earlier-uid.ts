@@ -5,11 +5,11 @@ import { AGENT_CAPABILITY, hasBit, SERVER_FLAG, type AgentToServer } from "../..
 import { readNamesakes } from "../../../store/agent/watched-hosts.ts";
 import type { Pool } from "../../../store/database.ts";
 import { createBatchedLookup } from "../admission/batched-lookup.ts";
+import { reportedFiles, type MaskConfig } from "../effective-config/mask-config.ts";
 import { applyDescription, blankRecord } from "../ingest/apply-report.ts";
 import type { Registry } from "../ingest/registry.ts";
 import type { Connection } from "../transport/connection.ts";
 import { mergeSuccessions } from "./forget-watched.ts";
-import { reportedFiles, type MaskConfig } from "./mask-config.ts";
 
 /**
  * Returns undefined if the sender is not a watched host, already has a row, or matches no offline host. `flags`: the
@@ -80,7 +80,7 @@ export function createFindEarlierUid({ pool, registry, maskConfig, now }: Deps):
       setTimeout(() => asked.delete(instanceUid), CONFIG_WAIT.forgetMs).unref();
       return { flags: SERVER_FLAG.reportFullState };
     }
-    const { inputs } = maskConfig(files, described.attributes);
+    const { inputs } = maskConfig(files, { attributes: described.attributes });
     const newcomer: Newcomer = { ...described, inputs };
     let candidates = candidatesFor(newcomer, all);
     if (candidates.length > 0 && !candidates.some(isOffline)) {

@@ -18,7 +18,6 @@ import type { Pool } from "../../../store/database.ts";
 import { readEffective, type Effective } from "../../opamp/effective-config/effective-config.ts";
 import { createConfigCipher, type ConfigCipher } from "../../opamp/effective-config/encryption.ts";
 import { readSecretFlows } from "../../../store/gitops/secret-flows.ts";
-import { maskSuspects } from "../../../domain/secrets/suspects.ts";
 import type { Flows } from "../../../domain/secrets/place.ts";
 
 type Deps = { pool: Pool; keys: Keys };
@@ -49,49 +48,39 @@ export const agentConfigRoutes =
 
 function showConfig(row: AgentConfigRow, seal: ConfigCipher, flows: Flows): z.output<typeof schemas.agentConfig> {
   const { sentHash, sentAt, sentBody } = row;
-  const effective = row.effective === null ? undefined : readEffective(seal, row.effective);
+  const effective = row.effective === null ? undefined : readEffective(seal, row.effective, row.references);
   const sent: unknown = sentBody === null ? undefined : parseRendered(sentBody.toString("utf8"), EXACT_INTEGERS);
   return {
     uid: row.uid,
     hostName: row.hostName,
     sent: sentHash === null ? null : { hash: sentHash, at: sentAt?.toISOString() ?? null, yaml: showSent(sent, flows) },
-    effective: effective === undefined ? null : { files: showFiles(effective, row.references, flows) },
-    ...showDifference(sent, effective, flows),
+    effective: effective === undefined ? null : { files: showFiles(effective, flows) },
+    ...showDifference(sent, sentHash ?? "", effective, flows),
   };
 }
 
 /** Keeps the original order. Secrets are masked even here, because one may have been committed to Git. */
 const showSent = (sent: unknown, flows: Flows): string | null =>
-  sent === undefined ? null : stringify(maskEqual(sent, flows), { lineWidth: 0, aliasDuplicateObjects: false });
+  sent === undefined ? null : stringify(redactConfig(sent, flows), { lineWidth: 0, aliasDuplicateObjects: false });
 
 const asYaml = (data: unknown): string =>
   stringify(data, { sortMapEntries: true, lineWidth: 0, aliasDuplicateObjects: false });
 
-function showFiles({ files }: Effective, references: readonly Buffer[], flows: Flows) {
-  const sent = references.map((body): unknown => parseRendered(body.toString("utf8")));
-  const mask = (data: unknown): unknown => {
-    const redacted = redactConfig(data, sent, flows);
-    // A configuration that did not come from Git has passed no review.
-    return sent.length === 0 ? maskSuspects(redacted) : redacted;
-  };
-  return files.map(({ name, data }) => ({ name, yaml: data === undefined ? null : asYaml(mask(data)) }));
-}
+const showFiles = ({ files }: Effective, flows: Flows) =>
+  files.map(({ name, data }) => ({ name, yaml: data === undefined ? null : asYaml(redactConfig(data, flows)) }));
 
-/** Compares only the settings that were sent. Values that the host filled in are masked. */
-function showDifference(wanted: unknown, effective: Effective | undefined, flows: Flows) {
+/** Compares only the settings that were sent. Both sides are masked, so that a mask does not show as a difference. */
+function showDifference(wanted: unknown, hash: string, effective: Effective | undefined, flows: Flows) {
   if (wanted === undefined || effective?.merged === undefined) return { drift: null, diff: null };
-  const { differences, projection } = compareConfig(wanted, effective.merged);
-  const running = redactConfig(projection, [wanted], flows);
+  const { differences, projection } = compareConfig(wanted, effective.merged, effective.masksFor(hash));
+  const running = redactConfig(projection, flows);
   const diff =
     differences.length === 0
       ? ""
       : formatPatch({
-          ...boundedPatch("sent", "effective", asYaml(maskEqual(wanted, flows)), asYaml(running)),
+          ...boundedPatch("sent", "effective", asYaml(redactConfig(wanted, flows)), asYaml(running)),
           oldHeader: "",
           newHeader: "",
         });
   return { drift: differences.map(({ path }) => ({ path })), diff };
 }
-
-/** Masks the desired side too, so that a mask does not show as a difference. */
-const maskEqual = (wanted: unknown, flows: Flows): unknown => redactConfig(wanted, [wanted], flows);

@@ -10,7 +10,7 @@ import * as schemas from "../../../domain/api-schemas/watched.ts";
 import { describeGroups } from "../../../domain/watch/build-report.ts";
 import type { Group } from "../../../domain/watch/compare-groups.ts";
 import { placeholdersIn } from "../../../domain/watch/host-values.ts";
-import { isExact, maskFiles, parseCanonical, sharedFiles } from "../../../domain/watch/reported-config.ts";
+import { isExact, sharedFiles } from "../../../domain/watch/reported-config.ts";
 import { POD_ATTRIBUTE } from "../../../domain/watch/succession.ts";
 import { defaultUpgradeTarget } from "../../../domain/watch/upgrade-findings.ts";
 import {
@@ -21,9 +21,8 @@ import {
   type GroupRow,
 } from "../../../store/agent/watched-groups.ts";
 import { readConsistently, type Pool } from "../../../store/database.ts";
-import { readEffective, readMap } from "../../opamp/effective-config/effective-config.ts";
+import { readEffective } from "../../opamp/effective-config/effective-config.ts";
 import { createConfigCipher, type ConfigCipher } from "../../opamp/effective-config/encryption.ts";
-import type { ReadMap } from "../../opamp/effective-config/section-reader.ts";
 
 const tags = ["agents"];
 
@@ -64,19 +63,9 @@ export const watchedRoutes =
     });
   };
 
-/** Tries JSON first, which parses many times faster than YAML. */
-const readJson: ReadMap = (text) => {
-  try {
-    return parseCanonical(text) as Record<string, unknown>;
-  } catch {
-    return readMap(text);
-  }
-};
-
-function groupOf({ sealed, attributes, ...row }: GroupRow, cipher: ConfigCipher, read: ReadMap): Group {
-  const effective = sealed === null ? undefined : readEffective(cipher, sealed, read);
-  // Mask again, because during an upgrade a server of the previous release may have stored the report unmasked.
-  return { ...row, files: sharedFiles(maskFiles(effective?.files ?? []), attributes) };
+function groupOf({ sealed, attributes, ...row }: GroupRow, cipher: ConfigCipher): Group {
+  const effective = sealed === null ? undefined : readEffective(cipher, sealed);
+  return { ...row, files: sharedFiles(effective?.files ?? [], attributes) };
 }
 
 async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Promise<schemas.WatchedReport> {
@@ -88,7 +77,7 @@ async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Pro
   }));
   const { groups: total, ...hosts } = counts;
   const byGroup = Map.groupBy(spreads, ({ group }) => group);
-  const groups = rows.map((row) => ({ ...groupOf(row, cipher, readJson), spreads: byGroup.get(row.id) ?? [] }));
+  const groups = rows.map((row) => ({ ...groupOf(row, cipher), spreads: byGroup.get(row.id) ?? [] }));
   const upgradeTo = asked ?? defaultUpgradeTarget(rows.map(({ version }) => version));
   const listed = rows.reduce((sum, row) => sum + row.hosts, 0);
   const omitted = { groups: total - rows.length, hosts: hosts.connected - listed };
@@ -104,7 +93,7 @@ async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Pro
 async function readGroup(pool: Pool, cipher: ConfigCipher, id: string): Promise<z.output<typeof schemas.watchedGroup>> {
   const [row] = await readWatchedGroups(pool, 1, id);
   if (row === undefined) throw failure("not_found", { what: `group ${id} of connected watched hosts` });
-  const { serviceName, version, hosts, files: shared } = groupOf(row, cipher, readMap);
+  const { serviceName, version, hosts, files: shared } = groupOf(row, cipher);
   const files = shared.map(({ name, data }) => ({
     name,
     yaml: stringify(data, { lineWidth: 0, aliasDuplicateObjects: false }),

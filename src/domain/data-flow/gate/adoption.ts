@@ -2,7 +2,7 @@
  * A collector that joins a fleet with another configuration gets a change that nobody has reviewed. So it waits for a
  * confirmation if the fleet's configuration lacks a receiver, exporter or connector that has traffic.
  */
-import { compareConfig } from "../../agents/config-compare.ts";
+import { compareConfig, type Masks } from "../../agents/config-compare.ts";
 import { typeOf } from "../../collector/id.ts";
 import { valueAt } from "../../value-at.ts";
 import { connectionOf, isLocalExporter } from "../components.ts";
@@ -33,10 +33,11 @@ function hasSameConnection(
   section: Section,
   [before, old]: [unknown, string],
   [after, id]: [unknown, string],
+  masks: Masks = "differ",
 ): boolean {
   const settings = valueAt(after, [section, id]);
   const alone = (value: unknown) => ({ [section]: { [id]: value ?? null } });
-  const { projection } = compareConfig(alone(settings), alone(valueAt(before, [section, old])));
+  const { projection } = compareConfig(alone(settings), alone(valueAt(before, [section, old])), masks);
   const connection = (value: unknown): string => connectionOf(id, value, valueAt(after, ["extensions"]));
   return typeOf(old) === typeOf(id) && connection(settings) === connection(valueAt(projection, [section, id]));
 }
@@ -86,8 +87,11 @@ export function withRemoved(change: FlowChange, removed: readonly Removed[]): Fl
 export function exemptionsOfAdoption(effective: unknown, after: unknown): Exemptions {
   const [{ outputs, keepers }, next] = [topologyOf(effective), topologyOf(after).outputs];
   const keyOf = ({ signal, id }: Named): string => streamKey("out", signal, id);
+  // In doubt the backend stays, so that the host waits for its queue.
   const keepsBackend = ({ id, signal }: Named): boolean =>
-    next.some((it) => it.signal === signal && hasSameConnection("exporters", [effective, id], [after, it.id]));
+    next.some(
+      (it) => it.signal === signal && hasSameConnection("exporters", [effective, id], [after, it.id], "unknown"),
+    );
   return {
     redirected: outputs.filter((it) => !keepsBackend(it)).map(keyOf),
     persistent: [...outputs.filter((it) => it.isPersistent).map(keyOf), ...drainingIn(keepers)],
