@@ -14,7 +14,7 @@ import { largest, type Allowance } from "./flow-policy.ts";
 import { keptShare } from "./routes.ts";
 import { rateWindowMs, verdictWaitMs } from "./timing.ts";
 import { causeOfError } from "../describe/error-causes.ts";
-import { headlineAmong } from "../describe/headline.ts";
+import { causeAmong, headlineAmong } from "../describe/headline.ts";
 
 /** `isWaived`: a user has overridden this wave's hold. */
 type Case = HostScene & { findings: readonly GateFinding[]; isWaived: boolean };
@@ -98,7 +98,8 @@ function stop(at: Case, state: FlowState, found: readonly GateFinding[]): FlowCh
   if (at.isWaived && state !== "regressed")
     return settle(check, "no_evidence", `${says}; a user has overridden the hold`);
   // A component's complaint says why its counts are bad. The error of a revert goes into the rollout's history.
-  const own = [named, ...findings.filter((it) => state !== "regressed" && siteKey(it.site) === siteKey(named.site))];
+  const sites = state === "regressed" ? [] : [named, causeAmong(named, findings)].map(({ site }) => siteKey(site));
+  const own = [named, ...sites.flatMap((key) => findings.filter((it) => siteKey(it.site) === key))];
   const [error] = own.flatMap(({ site, details }) =>
     details?.error === undefined ? [] : `${site.id}: ${details.error}`,
   );

@@ -428,3 +428,10 @@ test("a service that falls is not called seen, even if the gate does not blame t
   expect(shownFor(ONLY_UP, {})).toEqual({ message: "Sending less: audit (logs −89%).", labels: ["Sending less"] });
   expect(shownFor(then(USUAL), {}).message).toContain("Every service");
 });
+
+test("a hold keeps the scraper's error after its job counts as lost", () => {
+  const rows = [{ ...FAILED_SCRAPE, error: "Failed to scrape (job audit): connection refused" }];
+  const { findings = [], error } = checkOf(ONLY_UP, { ...FAILS, after: { complaints: { isFromStart: true, rows } } });
+  expect(findings[0]?.details?.services?.names).toEqual(["audit"]);
+  expect(error).toBe("otlp: Failed to scrape (job audit): connection refused");
+});
