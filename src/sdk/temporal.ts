@@ -21,7 +21,7 @@ export type ControlRequest = {
   wave?: string;
   /** For `resume`: the services whose loss is intended. */
   acceptLoss?: string[];
-  /** For `retry`: roll out a change that was rolled back. Needs a `reason`. */
+  /** For `retry` and `resume`: roll out a change that was rolled back. Needs a `reason`. */
   reapply?: boolean;
 };
 export type ControlResult = { changed: boolean; state: Progress["state"] | (string & {}); message: string };

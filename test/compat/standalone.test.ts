@@ -119,8 +119,8 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     });
     expect(answer.code, answer.err).toBe(0);
   }
-  async function finish(command: string, rollout: string): Promise<void> {
-    await send(command, rollout);
+  async function finish(command: string, rollout: string, ...flags: string[]): Promise<void> {
+    await send(command, rollout, ...flags);
     await untilStates(it, { [rollout]: "succeeded" });
   }
 
@@ -266,7 +266,7 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     await finish("promote", "stranded/2");
     await commit("rolled-back", { parameters: { verbosity: "detailed" } });
     await untilStates(it, { "rolled-back/4": "paused earlier_stop" });
-    await finish("resume", "rolled-back/4");
+    await finish("resume", "rolled-back/4", "--reapply");
   });
 
   test.concurrent("lifts no_evidence when the canary returns", async () => {

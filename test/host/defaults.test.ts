@@ -9,9 +9,10 @@ import { AUDIT_RECORD, LOGS, pipelineOf, selecting, WRONG_FILTER } from "../supp
 import { mentioning } from "../support/mentioning.ts";
 import { connectedHost, settled } from "./support/enrolled-host.ts";
 import { openFleet, type Fleet, type Rollout } from "./support/fleet.ts";
-import type { Host } from "./support/host.ts";
+import { bootHost, type Host } from "./support/host.ts";
 import { BACKEND_URL } from "./support/network.ts";
-import { WITH_FILES } from "./support/releases.ts";
+import { delivers, ENROLL, giveToken, installOwnUnit, OWN_TOKEN, OWN_UNIT, withToken } from "./support/own-unit.ts";
+import { FIRST, WITH_FILES } from "./support/releases.ts";
 import { api, operator, until } from "./support/server.ts";
 import { cannotBoot, site } from "./support/site.ts";
 import { hasReported } from "./support/traffic.ts";
@@ -171,6 +172,7 @@ describe.skipIf(cannotBoot).concurrent("a Fleet with only its required keys", { 
     );
     const returnsMs = Date.parse(held.waves[0]?.dataFlow?.returnsAt ?? "");
     expect(returnsMs - heldMs).toBeLessThan(15 * MINUTE_MS);
+    expect(held.waves[0]?.dataFlow?.error).toContain("payments");
     expect(held.services).toMatchObject({
       message: mentioning("payments"),
       items: [
@@ -188,5 +190,27 @@ describe.skipIf(cannotBoot).concurrent("a Fleet with only its required keys", { 
     for (const host of hosts) await deliversAgain(host, "payments_level");
     const missed = hosts.map((it) => countAt(it, "node_level") - countAt(it, "payments_level"));
     report("payments", { toHoldMs: heldMs - committedMs, toReturnMs: returnedMs - heldMs, missed });
+  });
+
+  it("leaves an adopted collector its busy receiver, which the fleet lacks, until a user confirms", async (test) => {
+    const host = await bootHost(test, "defaults-adopted");
+    const fleet = openFleet(host.name);
+    const receivers = { "otlp/grpc": { protocols: { grpc: { endpoint: "127.0.0.1:4317" } } } };
+    const service = { pipelines: { logs: { receivers: ["otlp/grpc"], exporters: ["otlp_http"] } } };
+    await Promise.all([
+      giveToken(host),
+      installOwnUnit(host),
+      fleet.commit({ config: { ...withToken("fleet"), receivers, service }, fleet: { rolloutPolicy: undefined } }),
+    ]);
+    await host.run(`${ENROLL} --adopt-unit ${OWN_UNIT}`);
+
+    await host.explain(({ todo }) => todo?.includes(`resume ${fleet.name}/0`) === true);
+    const held = await rolloutWhen(fleet, 0, "the catch-up is held", (it) => it.holds.data_flow !== undefined);
+    test.expect(held.holds.data_flow?.reason).toContain("receiver otlp");
+    await delivers(host, OWN_TOKEN);
+
+    await operator(`npx myrctl resume ${fleet.name}/0 --reason "the senders are moving to gRPC"`);
+    await settled(host, FIRST);
+    test.expect(await host.run("cat /var/lib/opampsupervisor/effective.yaml")).toContain("otlp/grpc");
   });
 });

@@ -116,3 +116,18 @@ test("after a rollback, retry needs reapply and a reason", async () => {
   await accept("retry", { reapply: true });
   expect(count(NEW)).toBe(2);
 });
+
+test.each(["resume", "retry"] as const)("%s of a later commit that carries the change needs them too", async (name) => {
+  world = await World.create(database, { hosts: 2 });
+  await world.commit({});
+  await world.commit({ ...NEW, policy: AT_ONCE });
+  await accept("rollback");
+  await world.commit({ ...NEW, batch: 200, policy: AT_ONCE });
+  if (name === "retry") await accept("abort");
+  expect(await world.control(name)).toMatchObject({ code: "control_conflict" });
+  expect(await world.control(name, { reapply: true, reason: " " })).toMatchObject({ code: "reason_required" });
+  expect((await shown()).controls.find((it) => it.name === name)).toMatchObject({ needsReapply: true });
+  expect(count(NEW)).toBe(0);
+  await accept(name, { reapply: true });
+  expect(count(NEW)).toBe(2);
+});

@@ -37,7 +37,7 @@ export async function chooseVersion(tour: Tour, n: number): Promise<void> {
   await facts.until(`rollout ${FLEET}/${n} starts paused, because 0.161.0 was rolled back before`, async () => {
     return (await api.rollout(FLEET, n)).holds.earlier_stop !== undefined;
   });
-  await api.control(FLEET, n, "resume", { reason: "0.161.0 was not the problem" });
+  await api.control(FLEET, n, "resume", { reapply: true, reason: "0.161.0 was not the problem" });
   await finish(tour, n, "succeeded");
   await facts.settles(`rollout ${FLEET}/${n} records the choice and skips the offline host ${away}`, async () => {
     const { chosen, counts } = await api.rollout(FLEET, n);

@@ -189,7 +189,9 @@ const controlButton = z.object({
   needsReapply: z
     .literal(true)
     .exactOptional()
-    .describe("For retry: the change was rolled back, so the request must have `reapply`."),
+    .describe(
+      "For retry and resume: the rollout has a change that was rolled back, so the request must have `reapply`.",
+    ),
   effect: z.string().describe("What the control would do now: the affected hosts, then the general rule."),
   hosts: z
     .object({ notBegun: z.int(), inFlight: z.int(), done: z.int(), noWayBack: z.int() })
@@ -381,12 +383,12 @@ export const controlBody = z
       .boolean()
       .optional()
       .describe(
-        "For retry: roll the change out again, although it was rolled back. Needs a `reason`. Without it, retry repeats a rollback that has failed on some hosts, and is refused after any other.",
+        "For retry and resume: roll a change out again, although it was rolled back. Needs a `reason`. Without it, they are refused, except that retry repeats a rollback that has failed on some hosts.",
       ),
   })
   .nullish()
   .describe(
-    "`reason` is required for abort, rollback, promote and skip-window, for retry with `reapply`, and for a resume that overrides a failure threshold or a gate.",
+    "`reason` is required for abort, rollback, promote and skip-window, with `reapply`, and for a resume that overrides a failure threshold or a gate.",
   );
 export const controlAnswer = z.object({
   changed: z.boolean(),

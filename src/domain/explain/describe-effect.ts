@@ -7,8 +7,8 @@ import {
   type ControlView,
   CONTROL_EFFECTS,
   type ControlName,
-  isUndone,
   retriesRollback,
+  wouldReapply,
 } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
@@ -46,9 +46,12 @@ export function affectedHosts({ counts, noWayBack }: EffectFacts): AffectedHosts
 
 type Rollout = Pick<ControlView, "kind" | "ending" | "failedReturns" | "hasReturns">;
 
+const REAPPLIES = "This rolls out the change that was rolled back.";
+
 /** The general rule, then one sentence for each group of hosts that is not empty. */
 export const describeEffect = (control: ControlName, facts: EffectFacts, rollout: Rollout): string =>
   (retriesRollback(rollout, { control }) ? retryRollback(rollout) : EFFECTS[control](facts, rollout))
+    .toSpliced(1, 0, wouldReapply({ ...rollout, holds: facts.holds }, { control }) ? REAPPLIES : "")
     .filter((sentence) => sentence !== "")
     .join(" ");
 
@@ -87,7 +90,6 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   },
   retry: ({ unsuccessful, retryFrom, holds, counts, regressed }, rollout) => [
     CONTROL_EFFECTS.retry,
-    isUndone(rollout) ? "This rolls out the change that was rolled back." : "",
     counted(unsuccessful, "host is retried.", "hosts are retried."),
     ...(clearedNames(holds, "retry").length === 0
       ? []

@@ -66,7 +66,7 @@ export type RequestedControl = {
   signIn?: SignIn | undefined;
   /** For `rollback`: return to the state before this rollout, even if no host has this rollout's change anymore. */
   isWhole?: boolean | undefined;
-  /** For `retry`: roll the change out again, although it was rolled back. */
+  /** For `retry` and `resume`: roll the change out again, although it was rolled back. */
   reapply?: boolean | undefined;
   /** For `resume`: the services whose loss is intended. */
   acceptLoss?: readonly string[] | undefined;
@@ -88,8 +88,8 @@ export function checkControl(view: ControlView, ask: RequestedControl): Verdict 
   // A rollback follows a renamed fleet. A retry would act on the fleet that has the name now.
   if (isRollback ? earlierFleet === "deleted" : ask.control === "retry" && earlierFleet !== null)
     return conflict("this rollout belongs to an earlier fleet of the same name; change its hosts in Git instead");
-  if (isFinalState(view.state)) return checkFinal(view, ask);
-  return CHECKS[ask.control](view, ask);
+  const verdict = isFinalState(view.state) ? checkFinal(view, ask) : CHECKS[ask.control](view, ask);
+  return verdict.do === "apply" && wouldReapply(view, ask) ? checkReapply(ask) : verdict;
 }
 
 /**
@@ -101,9 +101,18 @@ export const retriesRollback = (
   { control, reapply = false }: Pick<RequestedControl, "control" | "reapply">,
 ): boolean => control === "retry" && failedReturns > 0 && !reapply;
 
-/** Only `retry` with `reapply` gives hosts such a change again. */
-export const isUndone = ({ ending, hasReturns = false }: Pick<ControlView, "ending" | "hasReturns">): boolean =>
+const isUndone = ({ ending, hasReturns = false }: Pick<ControlView, "ending" | "hasReturns">): boolean =>
   ending === "rollback" || (ending !== null && hasReturns);
+
+/** The control would give hosts a change that was rolled back: this rollout's own, or an earlier one that it carries. */
+export function wouldReapply(
+  view: Pick<ControlView, "holds" | "ending" | "hasReturns" | "failedReturns">,
+  ask: Pick<RequestedControl, "control" | "reapply">,
+): boolean {
+  const isCarried = view.holds.earlier_stop?.isRolledBack === true;
+  if (ask.control === "resume") return isCarried;
+  return ask.control === "retry" && !retriesRollback(view, ask) && (isCarried || isUndone(view));
+}
 
 function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   const { control, isWhole = false } = ask;
@@ -120,8 +129,7 @@ function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
   // Those hosts would end up on their old state, while the retried rollout reported success.
   if (returning > 0)
     return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
-  const verdict = checkFinalRetry(view);
-  return verdict.do === "apply" && isUndone(view) ? checkReapply(ask) : verdict;
+  return checkFinalRetry(view);
 }
 
 function whyNothingToRetry({ kind, holds }: ControlView): string {
@@ -134,9 +142,11 @@ function whyNothingToRetry({ kind, holds }: ControlView): string {
     : "no host has failed, so this rollout does not read new entries in dataFlow.expected; if the held change is intended, resume with a reason";
 }
 
-function checkReapply({ reapply = false, reason = "" }: RequestedControl): Verdict {
+function checkReapply({ control, reapply = false, reason = "" }: RequestedControl): Verdict {
   if (!reapply)
-    return conflict("this change was rolled back; to give it to hosts again, use retry with --reapply and a reason");
+    return conflict(
+      `this rollout has a change that was rolled back; to give it to hosts again, use ${control} with --reapply and a reason`,
+    );
   return reason.trim() === ""
     ? { do: "refuse", code: "reason_required", because: "reapplying a change that was rolled back" }
     : APPLY;

@@ -4,10 +4,9 @@ import type { Attribution, Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
   isApproved,
-  isUndone,
-  retriesRollback,
   checkControl,
   needsReason,
+  wouldReapply,
   type ApprovalEntry,
   type ControlName,
   type ControlView,
@@ -94,7 +93,7 @@ export const controlButtons = (
   signIn?: SignIn,
 ): ControlButton[] =>
   shownControls(view).map((name) => {
-    const reapply = name === "retry" && isUndone(view) && !retriesRollback(view, { control: name });
+    const reapply = wouldReapply(view, { control: name });
     const verdict = checkControl(view, { control: name, principal, reason: "shown", via: "api", signIn, reapply });
     const because = verdict.do === "refuse" ? verdict.because : verdict.do === "nothing" ? verdict.message : null;
     return {

@@ -82,6 +82,8 @@ type Details = {
   no_evidence: { lacks?: Lack };
   /** Releases up to 0.4.0 did not record it. */
   data_flow: { flow?: FlowCause };
+  /** Releases up to 0.6.0 did not record it. */
+  earlier_stop: { isRolledBack?: true };
   /** This hold usually ends without an operator. */
   promotion: { waitsFor?: "person" | "host" | "server" | "time"; untilMs?: number };
 };

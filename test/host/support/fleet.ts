@@ -35,7 +35,7 @@ export type Fleet = {
   /** `startRollout`, then `outcome`. */
   rollOut(desired: Desired): Promise<Outcome>;
   /** Sends a control to a rollout that has ended or paused, and waits for its next outcome. */
-  control(rollout: Rollout, action: "resume" | "retry" | "rollback"): Promise<Outcome>;
+  control(rollout: Rollout, action: "resume" | "retry" | "rollback", more?: { reapply: true }): Promise<Outcome>;
 };
 
 /** OTLP over HTTP on port 4318, through these processors, to the test backend. `more` replaces whole sections. */
@@ -112,12 +112,12 @@ export function openFleet(name: string): Fleet {
     const { items } = await api<z.output<typeof targetPage>>(`/rollouts/${name}/${n}/targets`);
     return { rollout, target: items[0] };
   };
-  const control: Fleet["control"] = async ({ n, since }, action) => {
+  const control: Fleet["control"] = async ({ n, since }, action, more) => {
     const path = `/rollouts/${name}/${n}`;
     const key = { "idempotency-key": randomUUID() };
     // On a busy machine, the worker can miss the deadline. The manual says to repeat the request with the same key.
     await until(`${action} of ${name}/${n} is answered`, () =>
-      api<object>(`${path}/${action}`, "POST", { reason: "host test" }, key).catch((error: unknown) => {
+      api<object>(`${path}/${action}`, "POST", { reason: "host test", ...more }, key).catch((error: unknown) => {
         if (!String(error).includes("control_unanswered")) throw error;
       }),
     );

@@ -62,7 +62,7 @@ export async function starterHost(owner: HostOwner, name: string, options?: Enro
     const outcome = await fleet.rollOut(desired);
     // A change that was rolled back starts paused.
     const isRepeated = "earlier_stop" in outcome.rollout.holds;
-    last = ended(isRepeated ? await fleet.control(outcome.rollout, "resume") : outcome, "succeeded");
+    last = ended(isRepeated ? await fleet.control(outcome.rollout, "resume", { reapply: true }) : outcome, "succeeded");
   };
   return {
     host,

@@ -60,7 +60,8 @@ test("a fleet rollback aborts the newer rollout and its workflow, and repeating 
   expect((await rollBack()).statusCode).toBe(409);
   expect(await world.hosts.versions()).toEqual({ "0.160.0": 2 });
 
-  await world.control("resume", {}, 3);
+  await expect(world.control("resume", { reason: "a false alarm" }, 3)).rejects.toThrow("--reapply");
+  await world.signal("resume", { reapply: true, reason: "a false alarm" }, 3);
   await world.state(3, "waiting_approval");
   await world.control("approve", {}, 3);
   await world.state(3, "succeeded");

@@ -61,7 +61,11 @@ export type World = {
     input?: { reason?: string; wave?: string; reapply?: boolean },
     n?: number,
   ): ReturnType<RolloutControls["control"]>;
-  signal(control: Control, input?: { by?: string; reason?: string; wave?: string }, n?: number): Promise<void>;
+  signal(
+    control: Control,
+    input?: { by?: string; reason?: string; wave?: string; reapply?: boolean },
+    n?: number,
+  ): Promise<void>;
   /** Backdates the host's open attempt by a day so that its phase times out, then waits for the next phase. */
   expire(n: number, hostName: string): Promise<void>;
   rollout(n: number): Promise<RolloutDetail>;

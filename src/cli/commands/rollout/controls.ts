@@ -23,7 +23,8 @@ export function addControls(parent: Command, context: Context): void {
         new Option("--wave <name>", "Fail unless this is the wave that is waiting").hideHelp(control !== "approve"),
       )
       .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once");
-    if (control === "retry") command.option("--reapply", "Roll out a change that was rolled back; needs --reason");
+    if (control === "retry" || control === "resume")
+      command.option("--reapply", "Roll out a change that was rolled back; needs --reason");
     if (control === "resume")
       command.option(
         "--accept-loss <service>",

@@ -237,7 +237,12 @@ export function inheritedHolds(stops: readonly Stop[], pause: Pause | null): Hol
   return {
     ...(pause !== null && holdsOf({ kind: pause.kind, at: pause.at, by: pause.by, reason: pause.reason })),
     ...(last !== undefined && {
-      earlier_stop: { at: last.at, by: last.by, reason: [...new Set(carried.map(describeStop))].join("; ") },
+      earlier_stop: {
+        at: last.at,
+        by: last.by,
+        reason: [...new Set(carried.map(describeStop))].join("; "),
+        ...(carried.some(({ kind }) => kind === "rollback") && { isRolledBack: true }),
+      },
     }),
   };
 }
