@@ -14,6 +14,7 @@ import type { copyMatrix, replicationHistory } from "../../src/domain/api-schema
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import { openStage, startHosts, type Stage } from "../../src/demo/stage/stage.ts";
 import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
+import { commitPolicy } from "../../src/demo/tour/commit-policy.ts";
 import { FLEET, setVersion, waitingWave } from "../../src/demo/tour/parts.ts";
 import { LEAN_TEMPORAL } from "../../src/embedded/temporal.ts";
 import { poke, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
@@ -119,12 +120,12 @@ async function beginRollout(): Promise<string> {
     const linked = (await api.agents()).filter(({ kind, link }) => kind === "updater" && link.state === "linked");
     return linked.length === HOSTS;
   });
-  await stage.repository.commit(`The demo fleet runs ${VERSION}`, async (work) => {
-    // This tests depots, so any host may be the canary, and the only real host need not wait for data flow.
-    await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow"], undefined);
+  // This tests depots, so any host may be the canary, and the only real host need not wait for data flow.
+  await commitPolicy({ stage, api }, "Loosen the policy", async (work) => {
+    await editYaml(join(work, "policies/demo.yaml"), ["spec", "dataFlow"], false);
     await editYaml(join(work, "policies/demo.yaml"), ["spec", "waves", 0, "selector"], undefined);
-    await setVersion(work, VERSION);
   });
+  await stage.repository.commit(`The demo fleet runs ${VERSION}`, (work) => setVersion(work, VERSION));
   await api.syncGit();
   await until("the canary succeeded, the second wave waits", () => isIn("waiting_approval"));
   const sha256 = await until("the archive is on every disk of every depot", isReplicated);

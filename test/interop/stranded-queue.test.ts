@@ -84,13 +84,14 @@ const write = (file: string, kind: string, spec: object): Promise<void> =>
   );
 
 const useGate = (dataFlow: object | false): Promise<void> =>
-  commitPolicy({ stage, api }, "Change the policy", () =>
-    write("policies/queue.yaml", "RolloutPolicy", {
+  commitPolicy({ stage, api }, "Change the policy", async () => {
+    await write("policies/queue.yaml", "RolloutPolicy", {
       waves: [{ name: "all", upTo: "100%" }],
       healthWait: "1s",
       dataFlow,
-    }),
-  );
+    });
+    await editYaml(join(stage.repository.work, "fleets", "demo.yaml"), ["spec", "rolloutPolicy"], "queue");
+  });
 
 async function commit(config: object): Promise<string> {
   const sha = await stage.repository.commit("Change the pipeline", async (work) => {
