@@ -83,7 +83,7 @@ export function createStepActivities(deps: RolloutDeps) {
           const row = await readRollout(tx, fleet, n, "update");
           if (row !== undefined) await withdrawBeforeStop(tx, row, "aborted", now());
         });
-      await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, outcome, because, now()));
+      await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, outcome, ownReason(outcome, because), now()));
       const hasSucceeded = (await readRollout(pool, fleet, n))?.state === "succeeded";
       if (hasSucceeded && (await transaction(pool, (tx) => resumeRepairedCatchUp(tx, { fleet, n }, now()))))
         await wakeCatchUp(deps.client, fleet);
@@ -92,6 +92,10 @@ export function createStepActivities(deps: RolloutDeps) {
     },
   };
 }
+
+/** An end with its own reason waits for no wave or hold. An activity's input is not authenticated, so a success has none. */
+const ownReason = (outcome: FinalState, because: string | null): string | null =>
+  outcome === "succeeded" ? null : because;
 
 /** A reset workflow can repeat the end of an earlier run, which must not end the reopened rollout. */
 const isOutdated = (row: RolloutRow | undefined, outcome: FinalState, run: number | undefined): boolean =>

@@ -6,7 +6,7 @@ import { activityInfo } from "@temporalio/activity";
 import { allows, blockersOf } from "../../domain/rollout/blockers.ts";
 import { isWaveOpened } from "../../domain/rollout/decide.ts";
 import { isApproved } from "../../domain/rollout/check-control.ts";
-import { isFinalState } from "../../domain/rollout/phases.ts";
+import { isFinalState, isOver } from "../../domain/rollout/phases.ts";
 import { passGates } from "../../domain/rollout/policy.ts";
 import { NAMED_HOSTS } from "../../domain/story/decisions.ts";
 import type { Db } from "../../store/database.ts";
@@ -129,6 +129,8 @@ async function startWave(
   const waves = await readWaves(tx, fleet, n);
   const wave = waves.find((one) => one.k === k);
   if (wave === undefined || (wave.state !== "pending" && wave.state !== "waiting_approval")) return;
+  // The input of an activity is not authenticated, and an earlier wave may still need its approval.
+  if (waves.some((one) => one.k < k && !isOver(one.state))) return;
   if (await checkRegressions(tx, row, now)) return;
   const next = waves.find((one) => one.k > k);
   if (known === undefined) await recordStreams(tx, row);

@@ -1,5 +1,6 @@
 /** With default settings, a client of Temporal without a credential can stop a rollout, but not advance it. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { createRolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import { createRolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
 import { directControlsOf } from "../../../src/domain/config/connections.ts";
 import { serverSchema } from "../../../src/domain/config/server-schema.ts";
@@ -72,6 +73,18 @@ test("a wave workflow that a client starts offers nothing ahead of the approval"
     expect(await phases()).toEqual(["pending", "pending", "succeeded"]);
   }
   expect((await world.rollout(1)).waves.map(({ state }) => state)).toEqual(before.map(({ state }) => state));
+  await world.control("abort", { reason: "done" });
+  await world.state(1, "aborted");
+});
+
+test("an activity that another worker schedules skips no approval", async () => {
+  const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
+  const activities = createRolloutActivities({ ...world, now: () => new Date(), log });
+  const name = { fleet: world.fleet, n: 1 };
+  await activities.openWave({ ...name, k: 2 });
+  await activities.endRollout({ ...name, outcome: "succeeded", because: "forged" });
+  const { state, waves } = await world.rollout(1);
+  expect([state, waves.map((it) => it.state)]).toEqual(["waiting_approval", ["ended", "waiting_approval", "pending"]]);
   await world.control("abort", { reason: "done" });
   await world.state(1, "aborted");
 });
