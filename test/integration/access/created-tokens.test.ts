@@ -1,9 +1,12 @@
 /** Revoking an API token revokes the tokens that it created, and locks nobody out by surprise. */
-import { readFile } from "node:fs/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { transaction } from "../../../src/store/database.ts";
 import { createToken, sessionOf } from "../../support/fleet-tokens.ts";
 import { mentioning } from "../../support/mentioning.ts";
+import { myrctl } from "../../support/myrctl.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 
 let api: TestApi;
@@ -63,6 +66,23 @@ test("the rotation of an admin token revokes nothing until the admin has chosen"
   expect(await statuses(old, ci, next)).toEqual([401, 200, 200]);
   await revoke(old, "?created=revoke", next.headers);
   expect(await statuses(ci, next)).toEqual([401, 200]);
+});
+
+test("myrctl previews the revocation, and names what it revoked or kept", async () => {
+  const admin = await newAdmin("bea");
+  const bot = await create(admin, "api", { name: "bot", owner: "bot", role: "viewer" });
+  const folder = await mkdtemp(join(tmpdir(), "created-tokens-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await writeFile(join(folder, "token"), api.tokens.admin, { mode: 0o600 });
+  const to = ["--server", await api.app.listen({ host: "127.0.0.1", port: 0 }), "--token-file", join(folder, "token")];
+  const run = (...flags: string[]) => myrctl(["tokens", "revoke", "api", admin.id, ...flags, ...to]);
+
+  expect(await run("--dry-run")).toMatchObject({ code: 0, out: mentioning("api/bot") });
+  expect(await statuses(admin, bot)).toEqual([200, 200]);
+  expect(await run("--created", "keep")).toMatchObject({ code: 0, out: mentioning("api/bot") });
+  expect(await statuses(admin, bot)).toEqual([401, 200]);
+  expect(await run("--created", "revoke")).toMatchObject({ code: 0, out: mentioning("api/bot") });
+  expect(await statuses(bot)).toEqual([401]);
 });
 
 test("the upgrade finds the creators of existing tokens in the audit log", async () => {
