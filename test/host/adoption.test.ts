@@ -38,6 +38,24 @@ async function gateway(test: TestContext, name: string, options?: HostOptions): 
   return host;
 }
 
+const SANDBOX = `[Service]
+ProtectSystem=strict
+ReadWritePaths=/srv/%i
+NoExecPaths=/
+ExecPaths=/usr/local/bin/collector /usr/bin/true /usr/lib
+ProtectHome=yes
+NoNewPrivileges=yes
+CapabilityBoundingSet=
+MemoryDenyWriteExecute=yes
+SystemCallFilter=@system-service
+RestrictAddressFamilies=AF_INET AF_INET6
+UMask=0077
+MemoryMax=600M
+CPUQuota=150%
+`;
+const KEPT =
+  "ProtectSystem,ProtectHome,CapabilityBoundingSet,MemoryDenyWriteExecute,RestrictAddressFamilies,UMask,MemoryMax,CPUQuotaPerSecUSec,Slice";
+
 const catchUpOf = (fleet: string, { name }: Host) =>
   api<z.output<typeof targetDetail>>(`/rollouts/${fleet}/0/targets/${name}`);
 
@@ -79,6 +97,39 @@ describe.skipIf(cannotBoot).concurrent("adoption", () => {
     }
   });
 
+  it("keeps the old unit's sandbox and limits, and updates the collector inside them", async (test) => {
+    const { expect } = test;
+    const host = await bootHost(test, "gateway-sandbox");
+    const fleet = openFleet(host.name);
+    await host.write("/etc/systemd/system/otel@.service.d/sandbox.conf", SANDBOX);
+    await host.run("mkdir -m 0777 /srv/edge /srv/other");
+    await Promise.all([giveToken(host), installOwnUnit(host), fleet.commit({ config: withToken("fleet") })]);
+    const shown = (unit: string): Promise<string> => host.run(`systemctl show -p ${KEPT} ${unit}`);
+    const before = await shown(OWN_UNIT);
+
+    await host.run(`${ENROLL} --adopt-unit ${OWN_UNIT}`);
+    await settled(host, FIRST);
+    await editSettings(host, "/etc/myriarch/updater.yaml", {
+      "update.healthInterval": "1s",
+      "update.healthSuccesses": 3,
+    });
+    await host.run("systemctl restart myriarch-updater");
+    await fleet.commit({ version: SECOND });
+    await settled(host, SECOND);
+    await send(host, "a line");
+    await delivers(host, "fleet");
+
+    expect(await shown("opampsupervisor")).toBe(before);
+    const collector = await host.run("pgrep -u otel -f ^/opt/otelcol");
+    expect(await host.run(`cat /proc/${collector}/status /proc/${collector}/limits`)).toMatch(
+      /NoNewPrivs:\s1.*Seccomp:\s2.*Max open files +1000 /s,
+    );
+    const writable = await host.run(`for folder in /srv/{edge,other} /var/lib/otel-edge /opt/otelcol; do
+  if test -w /proc/${collector}/root$folder; then echo $folder; fi
+done`);
+    expect(writable.split("\n")).toEqual(["/srv/edge", "/var/lib/otel-edge"]);
+  });
+
   it("takes over a unit of any name, keeps its configuration until it has the fleet's variable, and hands it back", async (test) => {
     const { expect } = test;
     const host = await bootHost(test, "gateway-token");
@@ -94,7 +145,7 @@ describe.skipIf(cannotBoot).concurrent("adoption", () => {
     const advised = /myriarch-updater enroll .*/.exec(refused.stderr)?.[0] ?? refused.stderr;
     expect([refused.code, advised]).toEqual([1, `${ENROLL} --adopt-unit ${OWN_UNIT}`]);
     const output = await host.run(advised);
-    for (const text of ["myrctl explain agent", "LimitNOFILE"]) expect(output).toContain(text);
+    for (const text of ["myrctl explain agent", "ExecStartPre"]) expect(output).toContain(text);
     expect(await host.run("cat /var/lib/opampsupervisor/effective.yaml")).not.toMatch(/watch-secret|ca_file/);
     expect(await host.run("cat /proc/$(pgrep -u otel -f ^/opt/otelcol)/environ")).toContain(
       "STATE_DIRECTORY=/var/lib/otel-edge",

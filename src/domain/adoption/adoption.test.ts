@@ -6,23 +6,9 @@ import { hostFiles } from "../agents/enrollment-snippet.ts";
 import { LINUX_LAYOUT } from "../agents/host-layout.ts";
 import { adoptedConfigs } from "./adopted-configs.ts";
 import { componentProblem, distributionProblem, lacksNop } from "./collector-build.ts";
-import {
-  folderProblem,
-  folderVariables,
-  readCollectorOptions,
-  settingsLeftBehind,
-  unitProblem,
-  wrapperProblem,
-} from "./collector-unit.ts";
+import { folderProblem, folderVariables, readCollectorOptions, unitProblem, wrapperProblem } from "./collector-unit.ts";
 import { adoptCommand, inferRecord, planReplacement, type ReplacementFacts, type UnitFacts } from "./retired-units.ts";
-import {
-  inlineEnvironment,
-  serviceName,
-  serviceOfCgroup,
-  serviceSettings,
-  splitWords,
-  withWordsOf,
-} from "./systemd-text.ts";
+import { inlineEnvironment, serviceName, serviceOfCgroup, splitWords, withWordsOf } from "./systemd-text.ts";
 import { withoutIdlePipeline } from "./without-nop.ts";
 
 describe("parsing systemd's output", () => {
@@ -64,14 +50,6 @@ describe("parsing systemd's output", () => {
     const shown = ["/bin/c", "--config", "/a", "b"];
     expect(withWordsOf(shown, ["c", "--config", "/a b"])).toEqual(["/bin/c", "--config", "/a b"]);
     for (const running of [[], ["c", "--config", "/old"]]) expect(withWordsOf(shown, running)).toEqual(shown);
-  });
-
-  it("lists the settings that do not carry over", () => {
-    const text =
-      "[Unit]\nAfter=x\n[Service]\nExecStart=/c \\\n  Nice=1\n#CPUQuota=1\nUser=a\nMemoryMax=1G\nLimitNOFILE = 9\n";
-    expect(settingsLeftBehind(serviceSettings(`${text}\n# /drop-in\n[Service]\nMemoryMax=\n`))).toEqual([
-      "LimitNOFILE",
-    ]);
   });
 });
 

@@ -3,16 +3,10 @@
 /** A property as `systemctl show` prints it; empty if it is not set. */
 export type Property = (name: string) => string;
 
-/** Settings of the old unit that decide what its collector may read, write and bind. */
-export const CARRIED_SETTINGS = ["Group", "SupplementaryGroups", "AmbientCapabilities", "RuntimeDirectory"];
+/** Settings of the old unit that decide what its collector may read, write and bind. A slice can have limits. */
+export const CARRIED_SETTINGS = ["Group", "SupplementaryGroups", "AmbientCapabilities", "RuntimeDirectory", "Slice"];
 /** Where systemd creates the folders that it names in variables such as `STATE_DIRECTORY`. */
 const FOLDERS = { State: "/var/lib", Cache: "/var/cache", Logs: "/var/log", Configuration: "/etc" };
-/**
- * Settings that need no warning: they are carried over in another way, or they control starting and stopping, which the
- * supervisor takes over.
- */
-const HANDLED =
-  /^(?:User|WorkingDirectory|Environment(?:File)?|Exec(?:Start|Reload)|Type|Restart\w*|Kill\w+|Timeout\w*|StartLimit\w+|Standard\w+|Syslog\w+|(?:State|Cache|Logs|Configuration)Directory)$/;
 const LAUNCHERS =
   /^(?:(?:ba|da|z|k|a)?sh|env|sudo|su|runuser|setpriv|chroot|nice|ionice|taskset|nohup|flock|ip|nsenter|docker|podman|nerdctl|ctr|snap|python[\d.]*|perl)$/;
 const ISOLATION = ["DynamicUser", "PrivateNetwork", "NetworkNamespacePath", "RootDirectory", "RootImage"];
@@ -58,10 +52,6 @@ export function unitProblem(property: Property, settings: readonly string[]): st
   if (dependents.length === 0) return undefined;
   return `${[...new Set(dependents)].join(", ")} would stop with it. Replace that dependency with Wants=`;
 }
-
-/** The settings of the old unit that the collector will run without. */
-export const settingsLeftBehind = (settings: readonly string[]): string[] =>
-  settings.filter((name) => !HANDLED.test(name) && !CARRIED_SETTINGS.includes(name));
 
 /**
  * The old unit's values of `STATE_DIRECTORY` and similar variables. Without them the collector would use the

@@ -45,19 +45,36 @@ export function inlineEnvironment(shown: string): { variables: Map<string, strin
 const unescaped = (_: string, code: string): string =>
   code.length === 3 ? String.fromCodePoint(Number.parseInt(code, 8)) : (ESCAPES[code] ?? code);
 
-/** The settings that have a value in the `[Service]` sections of `systemctl cat`, after resets by later drop-ins. */
-export function serviceSettings(text: string): string[] {
-  const names = new Set<string>();
+export type Assignment = [name: string, value: string];
+
+/** The assignments in the `[Service]` sections of `systemctl cat`, in order. */
+export function serviceAssignments(text: string): Assignment[] {
   let section = "";
   const lines = text.replaceAll(/^[ \t]*[#;].*$/gm, "").replaceAll(/\\\n+/g, " ");
-  for (const line of lines.split("\n").map((it) => it.trim())) {
-    section = /^\[(.+)\]$/.exec(line)?.[1] ?? section;
-    const [, name, value] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
-    if (section !== "Service" || name === undefined) continue;
-    if (value === "") names.delete(name);
-    else names.add(name);
-  }
-  return [...names];
+  return lines.split("\n").flatMap((line): Assignment[] => {
+    section = /^\[(.+)\]$/.exec(line.trim())?.[1] ?? section;
+    const [, name, value = ""] = /^(\w+)\s*=\s*(.*)$/.exec(line.trim()) ?? [];
+    return section === "Service" && name !== undefined ? [[name, value]] : [];
+  });
+}
+
+/** The settings that have a value, after resets by later drop-ins. */
+export const serviceSettings = (text: string): string[] =>
+  [...new Map(serviceAssignments(text))].flatMap(([name, value]) => (value === "" ? [] : name));
+
+const unescapedName = (part: string): string =>
+  part
+    .replaceAll("-", "/")
+    .replaceAll(/\\x([\da-f]{2})/gi, (_, code: string) => String.fromCodePoint(Number.parseInt(code, 16)));
+
+/** Expands the specifiers that depend on the unit's name, so that the value means the same in another unit. */
+export function expandUnitSpecifiers(value: string, unit: string): string {
+  const N = unit.replace(/\.service$/, "");
+  const [, p = "", i = ""] = /^([^@]*)@?(.*)$/.exec(N) ?? [];
+  const j = p.slice(p.lastIndexOf("-") + 1);
+  const [P, I, J] = [p, i, j].map(unescapedName);
+  const values: Record<string, string | undefined> = { n: unit, N, p, P, i, I, j, J, f: `/${I || P}` };
+  return value.replaceAll(/%(.)/g, (specifier, letter: string) => values[letter]?.replaceAll("%", "%%") ?? specifier);
 }
 
 /**

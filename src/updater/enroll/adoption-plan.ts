@@ -1,18 +1,28 @@
 /** What must carry over from a collector's own service, so that it runs the same way under the supervisor. */
 import { existsSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { adoptedConfigs, RENAMED_ID } from "../../domain/adoption/adopted-configs.ts";
 import { componentProblem, distributionProblem } from "../../domain/adoption/collector-build.ts";
 import {
   CARRIED_SETTINGS,
   folderVariables,
   readCollectorOptions,
-  settingsLeftBehind,
   unitProblem,
   wrapperProblem,
 } from "../../domain/adoption/collector-unit.ts";
-import { inlineEnvironment, serviceSettings, withWordsOf } from "../../domain/adoption/systemd-text.ts";
+import {
+  hiddenPathProblem,
+  sandboxLines,
+  settingsLeftBehind,
+  type NeededPaths,
+} from "../../domain/adoption/sandbox.ts";
+import {
+  inlineEnvironment,
+  serviceAssignments,
+  serviceSettings,
+  withWordsOf,
+} from "../../domain/adoption/systemd-text.ts";
 import { editEnvironmentFile } from "../../domain/agents/environment-file.ts";
 import { parseComponentList, type ComponentList } from "../../domain/gitops/component-list.ts";
 import { systemClock } from "../clock.ts";
@@ -23,6 +33,7 @@ import { lookUpAccount } from "../host/process.ts";
 import { runProgram } from "../host/run-program.ts";
 import { SYSTEMD_PATH } from "../host/unit-account.ts";
 import { dropInFolder } from "../setup/service-file.ts";
+import { addressFilterProblem } from "./address-filter.ts";
 import { Refused } from "./refused.ts";
 import type { PlannedFile } from "./system.ts";
 import { systemctl, type Unit } from "./units.ts";
@@ -37,7 +48,7 @@ export type Adoption = {
   /** The service's `--feature-gates` options. */
   args: string[];
   account: Owner;
-  /** The files that give the supervisor's service the account and environment of the adopted service. */
+  /** The files that give the supervisor's service the account, environment, sandbox and limits of the adopted service. */
   files: PlannedFile[];
   /** Lines for the user, about what does not carry over. */
   notes: string[];
@@ -50,14 +61,24 @@ const RUN_TIMEOUT_MS = 30_000;
 const KEEP_LIST = { stream: "stdout", maxBytes: 4 * 1024 ** 2 } as const;
 
 /** Throws `Refused` with the reason why this service cannot be adopted. */
-export async function planAdoption(unit: Unit, settings: UpdaterSettings, server: string): Promise<Adoption> {
+export async function planAdoption(
+  unit: Unit,
+  settings: UpdaterSettings,
+  server: string,
+  supervisorProgram: string | undefined,
+): Promise<Adoption> {
   // Releases up to 0.3.0 adopted the package's unit without the checks that an unknown unit needs.
   const refuseFor = (problem: string | undefined): void => {
     if (problem !== undefined && unit.name !== `${settings.binary}.service`) throw new Error(problem);
   };
   try {
     const [binary, ...options] = await commandOf(unit);
-    const unitSettings = serviceSettings(await systemctl("cat", unit.name));
+    const unitText = await systemctl("cat", unit.name);
+    const unitSettings = serviceSettings(unitText);
+    const needed = neededPaths(unit, settings, supervisorProgram);
+    const blocked = hiddenPathProblem(unit.property, needed) ?? (await addressFilterProblem(unit.property, server));
+    if (blocked !== undefined) throw new Error(blocked);
+    const sandbox = sandboxLines(unit, serviceAssignments(unitText), needed);
     refuseFor(wrapperProblem(binary, await headOf(binary)) ?? unitProblem(unit.property, unitSettings));
     refuseFor(unit.environment === undefined ? "one of its EnvironmentFile= files cannot be read" : undefined);
     // Check the options first: the program must not be run unless it is a collector.
@@ -70,7 +91,7 @@ export async function planAdoption(unit: Unit, settings: UpdaterSettings, server
     refuseFor(componentProblem(components) ?? distributionProblem(output, settings.distribution));
     const files = [
       { path: ADOPTED_ENVIRONMENT, content: environmentFile(unit), mode: 0o600 },
-      { path: ADOPTED_DROP_IN, content: dropIn(unit, folder), mode: 0o644 },
+      { path: ADOPTED_DROP_IN, content: dropIn(unit, folder, sandbox), mode: 0o644 },
     ];
     const notes = notesOf(unit, settingsLeftBehind(unitSettings), removed, renamed);
     return { binary, version, components, configs, args, account, files, notes };
@@ -78,6 +99,17 @@ export async function planAdoption(unit: Unit, settings: UpdaterSettings, server
     throw new Refused(`${unit.name} cannot be adopted: ${(error as Error).message}.`);
   }
 }
+
+/** Includes the old unit's own folders, which systemd opened for that unit only. */
+const neededPaths = (
+  { property }: Unit,
+  settings: UpdaterSettings,
+  supervisorProgram: string | undefined,
+): NeededPaths => ({
+  programs: [settings.installDir, ...(supervisorProgram === undefined ? [] : [supervisorProgram])],
+  read: [dirname(ADOPTED_ENVIRONMENT)],
+  written: [settings.supervisor.storageDir, ...folderVariables(property).flatMap(([, paths]) => paths.split(":"))],
+});
 
 async function commandOf({ command, mainPid }: Unit): Promise<[binary: string, ...options: string[]]> {
   const running = mainPid === undefined ? "" : await readFile(`/proc/${mainPid}/cmdline`, "utf8").catch(() => "");
@@ -123,7 +155,7 @@ function environmentFile({ property, environmentText }: Unit): string {
   return editEnvironmentFile("", new Map([...folderVariables(property), ...variables])) + environmentText;
 }
 
-function dropIn({ name, property }: Unit, folder: string | undefined): string {
+function dropIn({ name, property }: Unit, folder: string | undefined, sandbox: readonly string[]): string {
   const settings: [string, string][] = [
     ["User", property("User") || "root"],
     ["WorkingDirectory", folder ?? (property("WorkingDirectory").endsWith("~") ? "-~" : "")],
@@ -137,7 +169,7 @@ ${lines.map(([key, value]) => `${key}=${value.replaceAll("%", "%%")}`).join("\n"
 EnvironmentFile=${ADOPTED_ENVIRONMENT}
 # That service may have been started while the supervisor was not installed. Only one collector may run.
 ExecStartPre=-+systemctl stop ${name.replaceAll("\\", "\\\\")}
-`;
+${sandbox.map((line) => `${line}\n`).join("")}`;
 }
 
 function notesOf({ name }: Unit, leftBehind: string[], removed: string[], renamed: string[]): string[] {

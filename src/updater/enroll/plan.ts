@@ -99,7 +99,9 @@ export async function planEnrollment(request: EnrollRequest, program: readonly s
   const check = async <T>(work: Promise<T>): Promise<T | undefined> =>
     await work.catch((error: Error) => void problems.push(error.message));
   const build = supervisorCommand && (await check(identifySupervisor(supervisorCommand)));
-  const adoption = replacement.source && (await check(planAdoption(replacement.source, settings, request.server)));
+  const adoption =
+    replacement.source &&
+    (await check(planAdoption(replacement.source, settings, request.server, supervisorCommand?.[0])));
   const version = adoption?.version ?? collectorVersion;
   const mismatch = version === undefined ? undefined : collectorProblem(build?.version, version, settings.distribution);
   if (mismatch !== undefined) problems.push(`${mismatch}. Upgrade the collector, or install an older supervisor.`);

@@ -55,6 +55,7 @@ const FILES = {
 User=otel
 ExecStart=/bin/false
 LimitNOFILE=1000
+ExecStartPre=/bin/true
 StateDirectory=otel-%i
 [Install]
 WantedBy=multi-user.target
