@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { gitopsPreviewRoutes } from "../../../src/api/routes/gitops/gitops-preview.ts";
 import { createPreview } from "../../../src/server/preview.ts";
 import type { Issue } from "../../../src/domain/gitops/issue-codes.ts";
+import { readFile } from "../../../src/domain/gitops/parse/file-reading.ts";
 import { planPreview, type PlanPreview } from "../../../src/domain/api-schemas/plan.ts";
 import { transaction } from "../../../src/store/database.ts";
 import { revokeRelease, unrevokeRelease } from "../../../src/store/artifact/releases.ts";
@@ -232,4 +233,17 @@ test("a revoked release is shown with its reason, and has no time estimates unti
   const [free] = (await preview({ files })).fleets;
   expect(free?.revoked).toBeNull();
   expect(free?.startsAt).toEqual(expect.any(String));
+});
+
+test("a secret invalidates a preview unless the server has applied it", async () => {
+  const files = [{ path: "base.yaml", content: BLUEPRINT.replace("debug: {}", "debug: {password: planted-1}") }];
+  const code = "plaintext_secret";
+  expect(await preview({ files })).toMatchObject({ valid: false, issues: [{ code, severity: "error" }] });
+  const bytes = new TextEncoder().encode(files[0]?.content);
+  const { objects } = readFile({ file: "base.yaml", contains: "objects", bytes });
+  await api.database.pool.query(
+    "insert into snapshots (commit, generation, applied_at, author, subject, objects) values ('old', 1, now(), '', '', $1)",
+    [JSON.stringify(objects.map(({ object }) => object))],
+  );
+  expect(await preview({ files })).toMatchObject({ valid: true, issues: [{ code, severity: "warning" }] });
 });
