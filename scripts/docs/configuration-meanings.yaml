@@ -94,6 +94,7 @@ myriarchd:
   depots.nodes: "Depots that the server registers when it starts: `{nodeId, controlUrl, readUrl, zone}`; see [depots](../operate/depots.md#register-a-depot)"
   database.url: "A `postgres://…` URL. One of `url`, `urlFile` and `DATABASE_URL` is required. A password here causes a warning"
   database.urlFile: "File with the database URL"
+  database.auditPrunedUntil: "Accept that an earlier [retention](../operate/server.md#retention) deleted the audit entries before this time, such as `2027-01-31T08:00:00.000Z`"
   database.keepAuditFor: "Delete [audit entries](../operate/server.md#retention) after this time, which must be at least `30d`. Unset: keep them all"
   database.keepHistoryFor: "Delete [finished rollouts and other history](../operate/server.md#retention) after this time, which must be at least `artifacts.keepFor`. Unset: keep everything"
   temporal.address: "Address of the Temporal frontend, as host:port"

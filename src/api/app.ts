@@ -62,6 +62,7 @@ import { createKeptStops, type KeptStops } from "./stops/kept-stops.ts";
 export type ApiDeps = {
   settings: Pick<ServerSettings, "mode" | "server" | "auth"> & {
     artifacts?: ServerSettings["artifacts"];
+    database?: Omit<ServerSettings["database"], "url">;
     gitops?: Pick<ServerSettings["gitops"], "links">;
     temporal: Pick<ServerSettings["temporal"], "uiUrl" | "uiUpstream" | "namespace">;
     notifications?: ServerSettings["notifications"];

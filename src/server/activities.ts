@@ -132,7 +132,14 @@ function telling(settings: ServerSettings, { sender, ...it }: Pick<Shared, "pool
   const addresses = { publicUrl: server.publicUrl, agentBaseUrls: artifacts.agentBaseUrls };
   return {
     ...createNotifyActivities({ ...it, now, targets, sender }),
-    ...createNoticeActivities({ ...it, now, readCertificate, addresses, configured: expiringIn(settings, now) }),
+    ...createNoticeActivities({
+      ...it,
+      now,
+      readCertificate,
+      addresses,
+      configured: expiringIn(settings, now),
+      retention: settings.database,
+    }),
   };
 }
 

@@ -32,7 +32,7 @@ test("migration attributes the audit entries and notifications of release 0.3.0 
   expect(named).toContain("rollout/demo/2");
   expect(await objectsOf(["demo"])).toEqual([stayed, ...named]);
   expect(await objectsOf(["*"])).not.toContain(moved);
-  expect(await verifyAudit(pool)).toMatchObject({ ok: true });
+  expect(await verifyAudit(pool, { now: new Date() })).toMatchObject({ ok: true });
   expect(await listNotifications(pool, { visible: ["blocked"], kind: "rollout_aborted", limit: 9 })).toMatchObject([
     { data: { fleet: "blocked" } },
   ]);

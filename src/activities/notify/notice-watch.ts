@@ -5,6 +5,7 @@
 import type { Logger } from "pino";
 import { expiringClientCertificates } from "../../domain/agents/client-certificates.ts";
 import { expiringSoon, type CertificateFact, type Lifetime, type TokenFact } from "../../domain/notices.ts";
+import type { AuditRetention } from "../../domain/access/audit-retention.ts";
 import { verifyAudit } from "../../store/auth/audit-read.ts";
 import { transaction, type Pool } from "../../store/database.ts";
 import { listDepots } from "../../store/depot/depots.ts";
@@ -38,6 +39,7 @@ export type NoticeWatchDeps = {
   /** This server's URLs. The certificates of https URLs are checked. */
   addresses: { publicUrl: string; agentBaseUrls: readonly string[] };
   configured?: Expiring;
+  retention?: AuditRetention;
 };
 export type NoticeActivities = ReturnType<typeof createNoticeActivities>;
 export type Watched = { certificates: number; unread: string[]; opened: number };
@@ -155,9 +157,9 @@ function tellToken({ pool, now }: NoticeWatchDeps, { what, id, name, toMs }: Tok
 }
 
 /** Checks against the last verified head, to detect a truncated log. That head advances only if the chain is intact. */
-async function watchAudit({ pool, now, log }: NoticeWatchDeps): Promise<{ whole: boolean; rows: number }> {
+async function watchAudit({ pool, now, log, retention }: NoticeWatchDeps): Promise<{ whole: boolean; rows: number }> {
   const known = await readWatchedHead(pool);
-  const verdict = await verifyAudit(pool, known);
+  const verdict = await verifyAudit(pool, { head: known, retention, now: now() });
   if (verdict.ok) {
     await noteWatchedHead(pool, verdict.head?.hash ?? null, now());
     return { whole: true, rows: verdict.rows };

@@ -30,7 +30,9 @@ export const auditVerdict = z.object({
       until: time.describe("Time of the oldest remaining entry. A given head also verifies this time."),
     })
     .optional()
-    .describe("Set if an intact chain has lost its oldest entries. Only `database.keepAuditFor` should cause that."),
+    .describe(
+      "Set if an intact chain has lost its oldest entries. `ok` is false unless `database.keepAuditFor` or `database.auditPrunedUntil` explains that.",
+    ),
   firstBad: z
     .object({ seq: z.string().nullable(), because: z.enum(["changed", "missing_before", "head_not_found"]) })
     .nullable(),

@@ -104,7 +104,7 @@ export type ServerSettings = {
   auth: { apiTokens: boolean; loginLinks?: true; oidc?: OidcSettings };
   depots: { controlToken: Secret; readToken: Secret; bytesPerSecond?: number; nodes: DeclaredDepot[] };
   /** Without their limits, history and the audit log are kept forever. */
-  database: { url: Secret; keepHistoryForMs?: number; keepAuditForMs?: number };
+  database: { url: Secret; keepHistoryForMs?: number; keepAuditForMs?: number; auditPrunedUntilMs?: number };
   temporal: {
     address: string;
     namespace: string;
@@ -425,6 +425,10 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
       url: fromEnvironment ? { kind: "env", name: fromEnvironment.name } : must(secretOf(database, "url")),
       ...some("keepHistoryForMs", database.keepHistoryFor),
       ...some("keepAuditForMs", database.keepAuditFor),
+      ...(database.auditPrunedUntil !== undefined && {
+        // oxlint-disable-next-line no-restricted-globals -- parsing reads no clock
+        auditPrunedUntilMs: Date.parse(database.auditPrunedUntil),
+      }),
     },
     temporal: temporalSettings(temporal, usesTemporalTls(it)),
     telemetry: it.telemetry,

@@ -133,6 +133,7 @@ export const serverSchema = z.strictObject({
     urlFile: text.optional(),
     keepHistoryFor: durationMs.optional(),
     keepAuditFor: durationMs.optional(),
+    auditPrunedUntil: z.iso.datetime({ offset: true }).optional(),
   }).prefault({}),
   temporal: section({
     address: text.default("127.0.0.1:7233"),

@@ -1,5 +1,6 @@
 /** Reads the audit log and verifies its hash chain. */
 import { createHash } from "node:crypto";
+import { explainsGap, type AuditRetention } from "../../domain/access/audit-retention.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { canonicalRow, PRUNED, type ActingToken, type AuditEntry } from "./audit.ts";
 import { fleetsIn, withinLimit } from "./fleet-limit.ts";
@@ -94,17 +95,29 @@ export type ChainHead = { seq: bigint; hash: string };
 type Pruned = { rows: number; until: Date };
 export type ChainVerdict =
   | { ok: true; rows: number; head: ChainHead | null; pruned: Pruned | undefined }
-  | { ok: false; rows: number; seq: bigint | null; because: "changed" | "missing_before" | "head_not_found" };
+  | {
+      ok: false;
+      rows: number;
+      seq: bigint | null;
+      because: "changed" | "missing_before" | "head_not_found";
+      /** Set if the only fault is a gap at the start that the configuration does not explain. */
+      pruned?: Pruned;
+    };
+export type ChainCheck = {
+  /** An earlier head hash from the log or metrics. Rows removed from the end are detected only with it. */
+  head?: string | undefined;
+  retention?: AuditRetention | undefined;
+  now: Date;
+};
 
 const PAGE = 2_000;
 const GENESIS = Buffer.alloc(32);
 
-/**
- * Recomputes the whole chain in one snapshot. Detects changed rows, and rows removed from the start or the middle. A
- * start that a prune entry accounts for is reported instead. Rows removed from the end are detected only with
- * `expectHead`, an earlier head hash from the log or metrics.
- */
-export async function verifyAudit(pool: Pool, expectHead?: string): Promise<ChainVerdict> {
+/** Recomputes the whole chain in one snapshot. Detects changed rows, and removed ones that `retention` does not explain. */
+export async function verifyAudit(
+  pool: Pool,
+  { head: expectHead, retention = {}, now }: ChainCheck,
+): Promise<ChainVerdict> {
   return readConsistently(pool, async (tx) => {
     let prev = await readChainStart(tx);
     let head: ChainHead | null = null;
@@ -127,7 +140,9 @@ export async function verifyAudit(pool: Pool, expectHead?: string): Promise<Chai
       }
       if (page.length < PAGE) break;
     }
-    return found ? { ok: true, rows, head, pruned } : { ok: false, rows, seq: null, because: "head_not_found" };
+    if (!found) return { ok: false, rows, seq: null, because: "head_not_found" };
+    if (pruned === undefined || explainsGap(retention, pruned.until, now)) return { ok: true, rows, head, pruned };
+    return { ok: false, rows, seq: BigInt(pruned.rows + 1), because: "missing_before", pruned };
   });
 }
 

@@ -2,8 +2,8 @@ import { appendAudit, PRUNED } from "../auth/audit.ts";
 import { transaction, type Pool } from "../database.ts";
 
 /**
- * Deletes the start of the audit log, and appends the last deleted hash, so that verification can tell this from any other
- * deletion. The last verified entry and all later ones stay.
+ * Deletes the start of the audit log, and appends the last deleted hash, where verification starts. The newest
+ * expired entry stays, to prove how old the deleted ones were. So do the last verified entry and all later ones.
  */
 export function pruneAudit(pool: Pool, before: Date, limit: number, now: Date): Promise<number> {
   return transaction(pool, async (tx) => {
@@ -16,7 +16,8 @@ export function pruneAudit(pool: Pool, before: Date, limit: number, now: Date): 
       "select seq, at, encode(hash, 'hex') as hash from audit order by seq limit $1",
       [limit + 1],
     );
-    const deleted = rows.findIndex(({ at, hash }, i) => at >= before || hash === head || i === rows.length - 1);
+    const isExpired = (i: number): boolean => (rows[i]?.at ?? before) < before;
+    const deleted = rows.findIndex(({ hash }, i) => hash === head || !isExpired(i) || !isExpired(i + 1));
     const last = rows[deleted - 1];
     if (last === undefined) return 0;
     await tx.query("delete from audit where seq <= $1", [last.seq]);

@@ -90,7 +90,7 @@ describe("the audit chain", () => {
     const entry = { principal: "p", action: "a", outcome: "accepted" } as const;
     const entries = Array.from({ length: 2_100 }, (_, i) => ({ ...entry, object: String(i) }));
     await transaction(pool, (tx) => appendAudits(tx, entries, new Date(0)));
-    expect(await verifyAudit(pool)).toMatchObject({ ok: true, rows: 2_105 });
+    expect(await verifyAudit(pool, { now: new Date() })).toMatchObject({ ok: true, rows: 2_105 });
   });
 });
 

@@ -239,14 +239,17 @@ describe("myrctl", () => {
       ]
     `);
   });
-  it("names the setting that must explain a pruned audit log", async () => {
+  it("fails for a forged prune entry, and says how to acknowledge a real one", async () => {
     const { pool } = api.database;
     await audit(pool, { principal: "p", action: "x", object: "d", outcome: "accepted" }, new Date(0));
     const { rows } = await pool.query("select seq, encode(hash, 'hex') as hash from audit order by seq desc limit 1");
     const detail = { lastHash: rows[0].hash };
     await audit(pool, { ...PRUNED, principal: "system", outcome: "accepted", detail }, new Date(0));
     await pool.query("delete from audit where seq <= $1", [rows[0].seq]);
-    expect(await run("audit verify")).toMatchObject({ code: 0, out: mentioning("database.keepAuditFor") });
+    expect(await run("audit verify")).toMatchObject({
+      code: 1,
+      out: mentioning("database.auditPrunedUntil", "1970-01-01T00:00:00.000Z"),
+    });
   });
 
   it.each([

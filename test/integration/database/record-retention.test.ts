@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import type { AuditRetention } from "../../../src/domain/access/audit-retention.ts";
 import { auditHead, verifyAudit } from "../../../src/store/auth/audit-read.ts";
-import { audit } from "../../../src/store/auth/audit.ts";
+import { audit, PRUNED } from "../../../src/store/auth/audit.ts";
 import { insertHostCredential } from "../../../src/store/auth/host-credentials.ts";
 import { bindUser } from "../../../src/store/auth/users.ts";
 import { pruneHistory } from "../../../src/store/history/prune-history.ts";
@@ -33,11 +34,29 @@ test("only its own limit shortens the audit log, which still reveals any other d
   // The last verified entry stays until the next check.
   expect(await shorten()).toEqual({ deleted: { audit: 1 }, more: false });
   await verify();
-  await shorten();
-  expect(await column("select action from audit_fleets left join audit using (seq) order by seq")).toEqual(["5", "50"]);
-  expect(await verifyAudit(pool)).toMatchObject({ ok: true, rows: 5 });
+  // The newest expired entry stays for good, as a proof.
+  expect(await shorten()).toEqual({ deleted: { audit: 0 }, more: false });
+  const actions = await column("select action from audit_fleets left join audit using (seq) order by seq");
+  expect(actions).toEqual(["60", "5", "50"]);
+  const check = (retention: AuditRetention) => verifyAudit(pool, { retention, now: NOW });
+  const limit = { keepAuditForMs: 30 * DAY_MS };
+  expect(await check(limit)).toMatchObject({ ok: true, rows: 5 });
+  for (const retention of [{}, { keepAuditForMs: 61 * DAY_MS }])
+    expect(await check(retention)).toMatchObject({ ok: false, because: "missing_before", pruned: { until: ago(60) } });
+
+  // A forger, like release 0.6.0, leaves no proof.
+  const [lastHash] = await column("delete from audit where action = '60' returning encode(hash, 'hex')");
+  await audit(
+    pool,
+    { ...PRUNED, principal: "system", outcome: "accepted", detail: { before: ago(30), lastHash } },
+    NOW,
+  );
+  expect(await check(limit)).toMatchObject({ ok: false, pruned: { until: ago(5) } });
+  expect(await check({ auditPrunedUntilMs: ago(6).getTime() })).toMatchObject({ ok: false });
+  const acknowledged = { auditPrunedUntilMs: ago(5).getTime() };
+  expect(await check(acknowledged)).toMatchObject({ ok: true });
   await pool.query("delete from audit where action = '5'");
-  expect(await verifyAudit(pool)).toMatchObject({ ok: false, because: "missing_before" });
+  expect(await check(acknowledged)).toEqual({ ok: false, rows: 0, seq: expect.any(BigInt), because: "missing_before" });
 });
 
 test("an ended enrollment token is deleted unless hosts or a successor depend on it", async () => {

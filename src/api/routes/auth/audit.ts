@@ -3,6 +3,7 @@ import { Readable } from "node:stream";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
+import type { AuditRetention } from "../../../domain/access/audit-retention.ts";
 import { visibleDetail } from "../../../domain/access/visible-audit.ts";
 import { auditPage, auditVerdict } from "../../../domain/access/audit.ts";
 import { pageQuery } from "../../../domain/api-schemas/common.ts";
@@ -34,8 +35,10 @@ const filters = pageQuery.extend({
   to: moment.optional().describe("Include entries before this time."),
 });
 
+type AuditDeps = { pool: Pool; settings: { database?: AuditRetention }; now: () => Date };
+
 export const auditRoutes =
-  ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
+  ({ pool, settings, now }: AuditDeps): FastifyPluginAsyncZod =>
   async (app) => {
     const tags = ["audit"];
     app.route({
@@ -74,7 +77,8 @@ export const auditRoutes =
         }),
         response: { ...problems, 200: auditVerdict },
       },
-      handler: async (request) => showVerdict(await verifyAudit(pool, request.query.head)),
+      handler: async (request) =>
+        showVerdict(await verifyAudit(pool, { head: request.query.head, retention: settings.database, now: now() })),
     });
   };
 
@@ -115,13 +119,10 @@ async function* linesOf(rows: ReturnType<typeof exportAudit>, visible: FleetLimi
     yield `${safeJson({ ...showEntry(row, visible), ...(visible === null && { detail: row.detail, prevHash, hash }) })}\n`;
 }
 
-const showVerdict = (it: ChainVerdict): z.output<typeof auditVerdict> =>
-  it.ok
-    ? {
-        ok: true,
-        rows: it.rows,
-        head: it.head && { seq: it.head.seq.toString(), hash: it.head.hash },
-        firstBad: null,
-        ...(it.pruned && { pruned: { rows: it.pruned.rows, until: it.pruned.until.toISOString() } }),
-      }
-    : { ok: false, rows: it.rows, head: null, firstBad: { seq: it.seq?.toString() ?? null, because: it.because } };
+const showVerdict = (it: ChainVerdict): z.output<typeof auditVerdict> => ({
+  ok: it.ok,
+  rows: it.rows,
+  head: it.ok && it.head !== null ? { seq: it.head.seq.toString(), hash: it.head.hash } : null,
+  firstBad: it.ok ? null : { seq: it.seq?.toString() ?? null, because: it.because },
+  ...(it.pruned && { pruned: { rows: it.pruned.rows, until: it.pruned.until.toISOString() } }),
+});

@@ -1,5 +1,7 @@
 import { Option, type Command } from "commander";
+import type { z } from "zod";
 import { answered, everyPage, given } from "../../../client/client.ts";
+import type { auditVerdict } from "../../../domain/access/audit.ts";
 import { plural } from "../../../domain/plural.ts";
 import { limitOf, type Context } from "../../command.ts";
 import { shortTime, table } from "../../output/print.ts";
@@ -77,15 +79,20 @@ async function verify(context: Context, head: string | undefined): Promise<void>
   const verdict = await answered(
     (await context.api()).GET("/api/v1/audit/verify", { params: { query: given({ head }) } }),
   );
-  const { firstBad, pruned } = verdict;
-  const deleted =
-    pruned === undefined
-      ? ""
-      : `\nPruned: about ${plural(pruned.rows, "entry", "entries")} before ${shortTime(pruned.until)}. Check that database.keepAuditFor explains this.`;
   if (!verdict.ok) context.exitCode(1);
-  context.show(verdict, () =>
-    firstBad === null
-      ? `Audit log is intact: ${plural(verdict.rows, "entry", "entries")}, head ${verdict.head?.hash ?? "none"}${deleted}`
-      : `Audit log verification FAILED${firstBad.seq === null ? "" : ` at entry ${firstBad.seq}`}, after ${plural(verdict.rows, "entry", "entries")}: ${BECAUSE[firstBad.because]}`,
-  );
+  context.show(verdict, () => verdictText(verdict));
+}
+
+const entries = (count: number): string => plural(count, "entry", "entries");
+
+function verdictText({ rows, head, firstBad, pruned }: z.output<typeof auditVerdict>): string {
+  const gap = pruned === undefined ? "" : `about ${entries(pruned.rows)} before ${shortTime(pruned.until)}`;
+  if (firstBad === null)
+    return `Audit log is intact: ${entries(rows)}, head ${head?.hash ?? "none"}${gap === "" ? "" : `\nPruned: ${gap}.`}`;
+  if (pruned !== undefined)
+    return (
+      `Audit log verification FAILED: database.keepAuditFor does not explain the deletion of ${gap}.\n` +
+      `If an earlier release or limit deleted them, set database.auditPrunedUntil to "${pruned.until}".`
+    );
+  return `Audit log verification FAILED${firstBad.seq === null ? "" : ` at entry ${firstBad.seq}`}, after ${entries(rows)}: ${BECAUSE[firstBad.because]}`;
 }

@@ -16,9 +16,10 @@ export function AuditChain() {
   return (
     <Card title="Hash chain" aside={<Refresh query={query} label="Verify again" />}>
       <Read query={query} what="hash chain">
-        {({ rows, head, pruned, firstBad }) =>
-          firstBad === null ? <Intact rows={rows} head={head} pruned={pruned} /> : <Broken rows={rows} {...firstBad} />
-        }
+        {({ rows, head, pruned, firstBad }) => {
+          if (firstBad === null) return <Intact rows={rows} head={head} pruned={pruned} />;
+          return pruned === undefined ? <Broken rows={rows} {...firstBad} /> : <UnexplainedGap {...pruned} />;
+        }}
       </Read>
     </Card>
   );
@@ -35,8 +36,7 @@ function Intact({ rows, head, pruned }: Pick<AuditVerdict, "rows" | "head" | "pr
       </p>
       {pruned !== undefined && (
         <p>
-          Pruned: about {entries(pruned.rows)} before <At at={pruned.until} />. Check that{" "}
-          <code>database.keepAuditFor</code> explains this.
+          Pruned: about {entries(pruned.rows)} before <At at={pruned.until} />.
         </p>
       )}
       <details>
@@ -50,6 +50,21 @@ function Intact({ rows, head, pruned }: Pick<AuditVerdict, "rows" | "head" | "pr
         </p>
       </details>
     </>
+  );
+}
+
+function UnexplainedGap({ rows, until }: NonNullable<AuditVerdict["pruned"]>) {
+  return (
+    <Callout tone="fail" role="alert" title="Verification failed at the start">
+      <p>
+        <code>database.keepAuditFor</code> does not explain the deletion of about {entries(rows)} before{" "}
+        <At at={until} />.
+      </p>
+      <p>
+        If an earlier release or limit deleted them, set <code>database.auditPrunedUntil</code> to <code>{until}</code>.
+        Otherwise, check who can write to the database.
+      </p>
+    </Callout>
   );
 }
 
