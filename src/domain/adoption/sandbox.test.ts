@@ -25,6 +25,7 @@ test("a sandbox is opened only where it would stop the supervisor", () => {
   expect(linesOf("", { ProtectSystem: "strict", NoExecPaths: "/" })).toEqual([
     'ReadWritePaths="-/var/lib/opampsupervisor"',
     'ExecPaths="-/opt/otelcol"',
+    'ReadOnlyPaths="-/opt/otelcol"',
   ]);
 });
 

@@ -29,12 +29,13 @@ export function sandboxLines(
     .filter(([key]) => !HANDLED.test(key) && !LEFT_BEHIND.test(key) && !CARRIED_SETTINGS.includes(key))
     .map(([key, value]) => `${key}=${expandUnitSpecifiers(value, name)}`);
   const isReadOnly = property("ProtectSystem") === "strict" || property("ReadOnlyPaths") !== "";
-  const open = (key: string, paths: readonly string[]): string[] =>
+  const list = (key: string, paths: readonly string[]): string[] =>
     paths.map((path) => `${key}="-${path.replaceAll("%", "%%")}"`);
   return [
     ...copied,
-    ...(isReadOnly ? open("ReadWritePaths", written) : []),
-    ...(property("NoExecPaths") === "" ? [] : open("ExecPaths", programs)),
+    ...(isReadOnly ? list("ReadWritePaths", written) : []),
+    // systemd mounts each of the ExecPaths= anew, without the read-only flag of the folder above it.
+    ...(property("NoExecPaths") === "" ? [] : [...list("ExecPaths", programs), ...list("ReadOnlyPaths", programs)]),
   ];
 }
 
