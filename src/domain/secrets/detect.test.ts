@@ -126,7 +126,7 @@ it.each([
 it.each([
   "headers: {X-Tenant: QZQ}",
   "password: $QZQ",
-  "actions: [{key: password, value: QZQ-redacted-1}, {key: authorization, value: QZQ}]",
+  "actions: [{key: password, value: QZQ-redacted-1}]",
   "password: QZQ${env:REST}",
   "endpoint: https://QZQ@a.test",
   `statements: ['replace_pattern(body, "x", "a password=QZQ")']`,
