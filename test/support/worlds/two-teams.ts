@@ -111,7 +111,7 @@ async function setUp(): Promise<void> {
   }
   [ana = {}, bo = {}] = people;
   // These tests move hosts between the teams, so one token admits to both.
-  const [only] = (await json<{ items: { name: string }[] }>(site.env, "tokens", "list", "enrollment")).items;
+  const [only] = (await site.db.pool.query<{ name: string }>("select name from enrollment_tokens")).rows;
   await json(site.env, "tokens", "limit", only?.name ?? "", "--fleet", "*");
   const groups = Object.entries({ shop: "team: shop", card: "team: payments", ledger: "team: payments, role: db" }).map(
     ([name, attributes]) => `{name: ${name}, hosts: 2, version: 0.161.0, step: 100ms, attributes: {${attributes}}}`,
