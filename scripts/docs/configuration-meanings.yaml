@@ -64,7 +64,7 @@ myriarchd:
   agents.offlineAfter: "Time without a message after which an agent counts as offline"
   agents.forgetAfter: "Time without a message after which an agent is deleted. An agent with an unfinished update is kept until the update ends"
   agents.acceptRate: "OpAMP connections accepted per second by each API process. Further connections are told when to retry"
-  ownership.teams: "The teams that share the repository: `{name, folders, fleets}`, with optional `destinations` and `warnOnly`. Required if `ownership` is set. A change takes effect at the next sync. See [teams](../operate/teams.md)"
+  ownership.teams: "The teams that share the repository: `{name, folders, fleets}`, with optional `destinations`, `analysisProviders` and `warnOnly`. Required if `ownership` is set. A change takes effect at the next sync. See [teams](../operate/teams.md)"
   ownership.sharedFolders: "Folders whose objects every team may use, as paths from the root of the repository"
   ownership.warnOnly: "The [rules](../operate/teams.md#the-rules) whose violations are only warnings"
   analysis.providers: "Prometheus-compatible APIs that a wave's checks may query: `{name, url}`, with optional credentials, `headers`, `caFile` and `timeout`. See [analysis](../guides/policies.md#providers)"
