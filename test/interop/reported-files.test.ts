@@ -63,7 +63,7 @@ describe.skipIf(!isExpected)("reported files", { timeout: 120_000 }, () => {
 
   it.each([
     ["removed-component", ["component_removed"], 0],
-    ["validate-misses-secret", ["plaintext_secret", "plaintext_secret"], 1],
+    ["validate-misses-secret", ["data_flow_blind", "plaintext_secret", "plaintext_secret"], 1],
   ])("%s: validate reports %j, and exits with %i without --fail-on", async (name, codes, exitCode) => {
     const command = ["validate", join(FOLDER, name, "repo"), "--strict", "--format", "json"];
     const { code, out } = await myrctl([...command, "--fail-on", "all"]);

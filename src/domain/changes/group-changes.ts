@@ -1,5 +1,6 @@
 /** Groups the hosts of a rollout by the change to their configuration, whatever else differs between them. */
 import { diffConfigs, fingerprintOf, hasOverlongChange, maskDiff, showDiff, type ShownDiff } from "./config-diff.ts";
+import { hideCounting } from "./hide-counting.ts";
 import type { Flows } from "../secrets/place.ts";
 
 export type NamedHost = { host: string; hostName: string };
@@ -63,7 +64,8 @@ export function createChangeGrouper(digest: (text: string) => string, flows?: Fl
       if (change === undefined) {
         if (kept === MAX_KEPT_GROUPS) return "other";
         kept += 1;
-        const shown = showDiff(masked);
+        const own = hideCounting(diff, before, after);
+        const shown = showDiff(own === undefined ? masked : maskDiff(own, flows));
         change = { ...shown, truncated: shown.truncated || isCut, firstConfiguration, pair: idOf(pair), exactKey };
       }
     }

@@ -15,7 +15,7 @@ import type { ConfigProblem } from "./collector-config.ts";
 
 export const COUNTS_PORT_VARIABLE = "MYRIARCH_COUNTS_PORT";
 const COUNTS_PORT = 14_319;
-const ENDPOINT = `http://127.0.0.1:\${env:${COUNTS_PORT_VARIABLE}:-${COUNTS_PORT}}`;
+export const COUNTS_ENDPOINT = `http://127.0.0.1:\${env:${COUNTS_PORT_VARIABLE}:-${COUNTS_PORT}}`;
 
 /** `isAsked`: the fleet sets `countServices`. Counting that nobody asked for gives way to whatever it would break. */
 export type FleetCounting = Counting & { isAsked: boolean };
@@ -47,7 +47,7 @@ export function countingFor(fleet: Fleet, agent: FleetAgent, version: string): F
   if (!isWanted || whyUncounted(fleet, agent, version) !== undefined) return undefined;
   const setting = fleet.spec.countServices;
   const attributes = typeof setting === "object" ? (setting.attributes ?? []) : [];
-  return { attributes, endpoint: ENDPOINT, isAsked: isAsked(fleet) };
+  return { attributes, endpoint: COUNTS_ENDPOINT, isAsked: isAsked(fleet) };
 }
 
 /**
