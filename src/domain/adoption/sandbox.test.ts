@@ -23,9 +23,9 @@ test("specifiers keep the old unit's name", () =>
 test("a sandbox is opened only where it would stop the supervisor", () => {
   expect(linesOf("", { ProtectSystem: "full" })).toEqual([]);
   expect(linesOf("", { ProtectSystem: "strict", NoExecPaths: "/" })).toEqual([
-    'ReadWritePaths="-/var/lib/opampsupervisor"',
-    'ExecPaths="-/opt/otelcol"',
-    'ReadOnlyPaths="-/opt/otelcol"',
+    "ReadWritePaths=-/var/lib/opampsupervisor",
+    "ExecPaths=-/opt/otelcol",
+    "BindReadOnlyPaths=-/opt/otelcol",
   ]);
 });
 

@@ -30,12 +30,13 @@ export function sandboxLines(
     .map(([key, value]) => `${key}=${expandUnitSpecifiers(value, name)}`);
   const isReadOnly = property("ProtectSystem") === "strict" || property("ReadOnlyPaths") !== "";
   const list = (key: string, paths: readonly string[]): string[] =>
-    paths.map((path) => `${key}="-${path.replaceAll("%", "%%")}"`);
+    paths.map((path) => `${key}=-${path.replaceAll("%", "%%").replaceAll(/[\s"'\\]/g, "\\$&")}`);
   return [
     ...copied,
     ...(isReadOnly ? list("ReadWritePaths", written) : []),
     // systemd mounts each of the ExecPaths= anew, without the read-only flag of the folder above it.
-    ...(property("NoExecPaths") === "" ? [] : [...list("ExecPaths", programs), ...list("ReadOnlyPaths", programs)]),
+    // It would drop ReadOnlyPaths= there as redundant, together with the permission to execute.
+    ...(property("NoExecPaths") === "" ? [] : [...list("ExecPaths", programs), ...list("BindReadOnlyPaths", programs)]),
   ];
 }
 
