@@ -6,7 +6,7 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { loadSettings } from "../server/load.ts";
-import { databaseUrlOf } from "../server/database-url.ts";
+import { databaseUrlOf } from "../server/secrets.ts";
 import { appendAudit } from "../store/auth/audit.ts";
 import { openPool, transaction } from "../store/database.ts";
 import { migrate } from "../store/migrate.ts";

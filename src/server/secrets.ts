@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import type { Logger } from "pino";
 import type { DepotTokens } from "../depot/client.ts";
+import { withDatabaseTls } from "../domain/config/plaintext.ts";
 import {
   openRotatingSecret,
   REREAD_MS,
@@ -61,3 +62,7 @@ export async function followDepotTokens(depots: ServerSettings["depots"], log: L
   ];
   return { control: () => control()[0], read: () => read()[0] };
 }
+
+/** The URL to connect to. Unlike the configured one, it always says so if the connection needs TLS. */
+export const databaseUrlOf = async ({ database, plaintextHosts }: ServerSettings): Promise<string> =>
+  withDatabaseTls(await secretOf(database.url), plaintextHosts, process.env);

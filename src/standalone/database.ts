@@ -1,5 +1,5 @@
 import type { ServerSettings } from "../domain/config/server-config.ts";
-import { databaseUrlOf } from "../server/database-url.ts";
+import { databaseUrlOf } from "../server/secrets.ts";
 import { openPool, type Pool } from "../store/database.ts";
 
 /** Runs `work` on a short-lived pool, for the server's database or the one at a URL. */

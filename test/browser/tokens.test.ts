@@ -82,6 +82,25 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     expect((await me(secret)).statusCode).toBe(401);
   });
 
+  it("revokes the tokens that an API token created, once the admin has chosen that", async () => {
+    const create = async (name: string, headers: Record<string, string>): Promise<string> => {
+      const payload = { name, role: "admin" };
+      const answer = await world.api.app.inject({ method: "POST", url: "/api/v1/tokens/api", headers, payload });
+      return answer.json<{ token: string }>().token;
+    };
+    const stolen = await create("stolen", world.api.as.admin);
+    const planted = await create("planted", { authorization: `Bearer ${stolen}` });
+    const { page } = await borrowTab(world);
+    await page.goto(`${world.base()}/tokens`);
+    const row = page.getByRole("row", { name: /^stolen / });
+    await row.getByRole("button", { name: "Revoke" }).click();
+    const dialog = page.getByRole("dialog", { name: "Revoke stolen" });
+    await dialog.getByLabel("It created planted").selectOption("revoke");
+    await dialog.getByRole("button", { name: "Revoke" }).click();
+    await row.getByText("Revoked", { exact: true }).waitFor();
+    expect([(await me(stolen)).statusCode, (await me(planted)).statusCode]).toEqual([401, 401]);
+  });
+
   it("rotates an enrollment token, and shows the new one in the host file snippets until it is saved", async () => {
     const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens/enrollment`);

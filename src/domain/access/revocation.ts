@@ -1,4 +1,4 @@
-/** Decides which tokens are revoked together with an API token. The server, myrctl and the web UI share this. */
+/** Decides which tokens are revoked together with an API token. The server and myrctl share this. */
 import { rightsText, type Rights } from "./rights.ts";
 
 /** Times are ISO 8601 in UTC, so they compare as text. */
@@ -69,18 +69,3 @@ function whyRoutine(token: ApiToken, others: readonly ApiToken[], { alsoRevoked 
   const losesAll = admins.length > 0 && admins.every((it) => alsoRevoked.some(({ id }) => id === it.id));
   return losesAll ? "no admin token would remain" : undefined;
 }
-
-export const tokenNames = (tokens: readonly CreatedToken[]): string =>
-  tokens.map(({ kind, name }) => `${kind}/${name}`).join(", ");
-
-const KEPT: Record<KeptToken["reason"], string> = {
-  requested: "Still valid, as requested",
-  caller: "Still valid, because they are your own token or were created with it",
-  has_hosts: "Still valid, because revoking them would cut off hosts",
-};
-
-/** One sentence for each reason. */
-export const describeKept = (kept: readonly KeptToken[]): string[] =>
-  Array.from(Map.groupBy(kept, ({ reason }) => reason)).map(
-    ([reason, tokens]) => `${KEPT[reason]}: ${tokenNames(tokens)}.`,
-  );

@@ -1,6 +1,5 @@
 /** `depots.nodes`: the depots that the server registers when it starts. */
 import { z } from "zod";
-import { depotUrlProblem, type PlaintextHosts } from "./plaintext.ts";
 
 const listener = z
   .string()
@@ -22,16 +21,6 @@ export type DeclaredDepot = z.output<typeof node>;
 export const declaredDepots = z.array(node).default([]);
 
 type Problem = { path: string[]; message: string; severity: "error" };
-
-export const validateDepotTls = (nodes: readonly DeclaredDepot[], allowed: PlaintextHosts): Problem[] =>
-  nodes.flatMap((depot, index) =>
-    (["controlUrl", "readUrl"] as const).flatMap((key): Problem[] => {
-      const message = depotUrlProblem(depot[key], allowed);
-      return message === undefined
-        ? []
-        : [{ path: ["depots", "nodes", String(index), key], message, severity: "error" }];
-    }),
-  );
 
 /** The depots that the server will use. Declared addresses replace registered ones at each start. */
 export function depotsInUse(

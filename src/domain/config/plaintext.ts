@@ -52,3 +52,15 @@ export function depotProblem({ nodeId, controlUrl, readUrl }: Depot, allowed: Pl
   const problem = depotUrlProblem(controlUrl, allowed) ?? depotUrlProblem(readUrl, allowed);
   return problem && `depot ${nodeId}: ${problem}`;
 }
+
+type Problem = { path: string[]; message: string; severity: "error" };
+
+export const validateDepotTls = (nodes: readonly Depot[], allowed: PlaintextHosts): Problem[] =>
+  nodes.flatMap((depot, index) =>
+    (["controlUrl", "readUrl"] as const).flatMap((key): Problem[] => {
+      const message = depotUrlProblem(depot[key], allowed);
+      return message === undefined
+        ? []
+        : [{ path: ["depots", "nodes", String(index), key], message, severity: "error" }];
+    }),
+  );

@@ -12,7 +12,7 @@ import { providersOf, validateAnalysisProviders, type AnalysisProvider } from ".
 import { closest } from "./closest.ts";
 import { checkTelemetry, checkTemporal, directControlsOf } from "./connections.ts";
 import type { DirectControls } from "../rollout/control-order.ts";
-import { validateDeclaredDepots, validateDepotTls, type DeclaredDepot } from "./depots.ts";
+import { validateDeclaredDepots, type DeclaredDepot } from "./depots.ts";
 import { distributionsOf, sourceUrlProblem, validateDistributions } from "./distributions.ts";
 import { validateExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
 import { resolveGitHost, tokenApiOf, type CommitStatusSettings, type GitHostApi, type GitHubApp } from "./git-host.ts";
@@ -21,7 +21,7 @@ import { validateOidc, oidcOf, type OidcSettings } from "./oidc.ts";
 import { validateNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
 import { validateOwnership } from "./ownership.ts";
 import type { Ownership } from "../teams/ownership.ts";
-import { plaintextHostsOf, usesTemporalTls, type PlaintextHosts } from "./plaintext.ts";
+import { plaintextHostsOf, usesTemporalTls, validateDepotTls, type PlaintextHosts } from "./plaintext.ts";
 import { describeSecret, type Secret } from "./secret.ts";
 import { indexKeysOf, releaseIndexFindings } from "./release-index.ts";
 import { serverSchema, type Address, type ServerFile } from "./server-schema.ts";

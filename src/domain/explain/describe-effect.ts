@@ -88,7 +88,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
       counted(counts.pending, "host is pending.", "hosts are pending."),
     ];
   },
-  retry: ({ unsuccessful, retryFrom, holds, counts, regressed }, rollout) => [
+  retry: ({ unsuccessful, retryFrom, holds, counts, regressed }) => [
     CONTROL_EFFECTS.retry,
     counted(unsuccessful, "host is retried.", "hosts are retried."),
     ...(clearedNames(holds, "retry").length === 0

@@ -6,7 +6,7 @@ import { plural } from "../../domain/plural.ts";
 import { readFailedPost } from "../../store/git-host/status-posts.ts";
 import { inspecting } from "../../store/inspect-database.ts";
 import { statusClientOf } from "../git-remote.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import type { Check } from "./check.ts";
 
 const FIX = "Check the Git host, and that the credential may write commit statuses. The server keeps retrying.";

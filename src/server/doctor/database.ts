@@ -12,7 +12,7 @@ import {
   readClockSkewMs,
 } from "../../store/inspect-database.ts";
 import { pendingMigrations } from "../../store/migrate.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import type { Check } from "./check.ts";
 
 /** Calls `found` with the registered depots, if the database is usable. */

@@ -10,7 +10,7 @@ import { failed, ok, warning } from "../../domain/doctor/findings.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readLowDisks } from "../../store/low-disks.ts";
 import { databaseFolder, workFolders } from "../disks.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import type { Role } from "../supervise.ts";
 import type { Check } from "./check.ts";
 

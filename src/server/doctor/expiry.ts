@@ -4,7 +4,7 @@ import { ok, skipped, warning } from "../../domain/doctor/findings.ts";
 import { expiringSoon, tokenText } from "../../domain/notices.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readCertificates, readEndingTokens } from "../../store/notify/expiring.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import type { Check } from "./check.ts";
 
 const FIX = "Renew or replace each. A worker sees a new certificate or outside token within six hours.";

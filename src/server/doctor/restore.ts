@@ -3,7 +3,7 @@ import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { failed, ok, skipped, warning } from "../../domain/doctor/findings.ts";
 import { hasTable, inspecting } from "../../store/inspect-database.ts";
 import { readRestoreNotice } from "../../store/restore-check/notice.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import type { Check } from "./check.ts";
 
 export const restoreCheck = (settings: ServerSettings, hasDatabase: boolean): Check => ({

@@ -6,7 +6,7 @@ import { coversUrl } from "../../files/pem.ts";
 import { readAgentAddresses } from "../../store/agent/server-addresses.ts";
 import { inspecting } from "../../store/inspect-database.ts";
 import { pendingMigrations } from "../../store/migrate.ts";
-import { databaseUrlOf } from "../database-url.ts";
+import { databaseUrlOf } from "../secrets.ts";
 import { readListenerTls } from "../tls-files.ts";
 import type { Check } from "./check.ts";
 

@@ -74,7 +74,7 @@ describe("the audit chain", () => {
     expect(await verify()).toMatchObject({ ok: true, rows: 3 });
     expect(await verify(head.hash)).toMatchObject({ ok: false, firstBad: { seq: null, because: "head_not_found" } });
   });
-  it("reports a pruned beginning whatever the prune entry claims, and accepts no pruned head", async () => {
+  it("fails for a removed beginning whatever the prune entry claims, and accepts no pruned head", async () => {
     const { pool } = api.database;
     const { rows } = await pool.query<{ hash: string }>("select encode(hash, 'hex') as hash from audit order by seq");
     const [lastHash, head] = [rows[2]?.hash, rows[4]?.hash];
@@ -82,7 +82,7 @@ describe("the audit chain", () => {
     await spoil("delete from audit where seq <= 3");
     const detail = { deleted: 0, before: new Date(0), lastHash };
     await audit(pool, { ...PRUNED, principal: "system", outcome: "accepted", detail }, new Date(0));
-    expect(await verify(head)).toMatchObject({ ok: true, pruned: { rows: 3, until: "2026-11-29T02:04:00.000Z" } });
+    expect(await verify(head)).toMatchObject({ ok: false, pruned: { rows: 3, until: "2026-11-29T02:04:00.000Z" } });
     expect(await verify(lastHash)).toMatchObject({ ok: false, firstBad: { because: "head_not_found" } });
   });
   it("is checked over more rows than one page", async () => {

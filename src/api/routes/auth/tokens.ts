@@ -23,11 +23,11 @@ import { principalOf, type Principal } from "../../auth/auth.ts";
 import { rightsFrom, rightsOf } from "../../../domain/access/rights.ts";
 import {
   planRevocation,
-  tokenNames,
   type CreatedChoice,
   type Revocation,
   type RevocationRequest,
 } from "../../../domain/access/revocation.ts";
+import { tokenNames } from "../../../domain/text/tokens.ts";
 
 type TokenDeps = { pool: Pool; now: () => Date };
 const config = { access: "admin" } as const;

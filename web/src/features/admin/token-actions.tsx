@@ -6,7 +6,8 @@ import { untilField } from "../../ui/fields/until-field.tsx";
 import { parseLabels, TOKEN_NAME_FIELD } from "../enroll/enroll-text.ts";
 import type { ApiToken, DeniedCertificate, EnrollmentToken, Session } from "./token-queries.ts";
 import { CreatedTokensField } from "./created-tokens-field.tsx";
-import { describeKept, tokenNames, type Revocation } from "../../../../src/domain/access/revocation.ts";
+import type { Revocation } from "../../../../src/domain/access/revocation.ts";
+import { describeKept, tokenNames } from "../../../../src/domain/text/tokens.ts";
 import { FleetsField, fleetsIn, RightsFields, rightsIn } from "./rights-fields.tsx";
 
 /** A token that was just created. This is the only time that its secret is known. */
