@@ -182,7 +182,7 @@ async function startServices(plan: Plan, { path, ports }: DataFolder, keep: Keep
     );
     embedded = { address: started.address, uiUpstream: started.uiUrl ?? "" };
     log(describeTemporal({ ...started, uiUrl: undefined }));
-    log("  It has no authentication: every account on this machine can control rollouts through it.");
+    log("  Its namespace is default. It has no authentication, so every account on this machine can stop rollouts.");
   };
   await together([database, temporal], ending);
   await writeConfig(layout.depotConfig, depotConfigOf(layout, plan.addresses));

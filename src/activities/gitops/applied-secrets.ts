@@ -3,6 +3,7 @@ import type { Change } from "../../domain/gitops/change.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { knownSecrets } from "../../domain/gitops/known-secrets.ts";
 import {
+  isInComment,
   isSecretIssue,
   reportedSecrets,
   secretKeysOf,
@@ -24,7 +25,10 @@ export async function tolerateAppliedSecrets(db: Db, verdict: Verdict): Promise<
     for (const key of secretKeysOf(versions, flows)) unseen.delete(sha256(key));
     if (unseen.size === 0) break;
   }
-  return tolerateSecrets(verdict, (issue) => reported.get(issue)?.every((key) => !unseen.has(sha256(key))) === true);
+  return tolerateSecrets(
+    verdict,
+    (issue) => isInComment(issue) || reported.get(issue)?.every((key) => !unseen.has(sha256(key))) === true,
+  );
 }
 
 /** Call it when `change` replaces the applied objects. */

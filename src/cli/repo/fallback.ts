@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { renderFallback } from "../../domain/fleet/fallback.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
-import type { Objects } from "../../domain/gitops/snapshot.ts";
+import type { Verdict } from "../../domain/gitops/validate.ts";
 import type { Context } from "../command.ts";
 import { visible } from "../output/terminal.ts";
 import { UsageError } from "../usage-error.ts";
@@ -49,7 +49,7 @@ export function checkFallbackUsage({ fallback, attribute, withoutAttribute, inve
 
 /** Returns the exit code. */
 export function printFallback(
-  snapshot: Objects,
+  snapshot: Verdict,
   fleet: Fleet,
   version: string | undefined,
   options: FallbackOptions,
@@ -62,7 +62,7 @@ export function printFallback(
     context.io.err([title, ...result.problems].map(visible).join("\n  "));
     return 1;
   }
-  const text = shownConfigurations([result], snapshot.objects, options, context)?.[0]?.text;
+  const text = shownConfigurations([result], snapshot, options, context)?.[0]?.text;
   if (text === undefined) return 1;
   context.showFile({ fleet: fleet.name, text }, () => text.replace(/\n$/, ""));
   return 0;

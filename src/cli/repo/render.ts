@@ -106,7 +106,7 @@ async function runRender(
   explainEmpty(rendering, options, context);
   if (render(true).configurations.some(({ text }, at) => text !== rendering.configurations[at]?.text))
     context.io.err("note: hosts that can count by service also get the components that --counting shows");
-  const configurations = shownConfigurations(rendering.configurations, verdict.objects, options, context);
+  const configurations = shownConfigurations(rendering.configurations, verdict, options, context);
   if (configurations === undefined) return 1;
   if (configurations.length > 0) context.showFile(configurations, () => print(configurations));
   return codeOf(rendering);

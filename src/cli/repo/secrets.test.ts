@@ -22,6 +22,7 @@ test("validate reports each secret where it is written", async () => {
   const { issues } = JSON.parse((await run("validate --format json")).out) as { issues: Issue[] };
   expect(issues.filter(({ code }) => code === "plaintext_secret").map(({ path }) => path)).toEqual([
     "spec.parameters.spare.default",
+    "",
     "spec.config.exporters.debug.api.key",
     "spec.config.exporters.debug.connection",
     "spec.config.exporters.debug.datasource",
@@ -50,6 +51,7 @@ test("a comment on its line, or alone above it, marks a false alarm, which stays
   await marked.write(allowingSecrets(plantedFiles("old")));
   expect((await run("validate --strict", marked)).code).toBe(0);
   expect((await run("render --fleet web --mask", marked)).out).not.toMatch(LEAK);
+  expect((await run("render --fleet web", marked)).code).toBe(0);
 
   const settings = ["# myriarch:allow-secret", "a_token: x", "b_token: x # myriarch:allow-secret", "c_token: x"];
   const spec = `\n  config:\n    exporters:\n      debug:${settings.map((it) => `\n        ${it}`).join("")}`;
@@ -58,6 +60,22 @@ test("a comment on its line, or alone above it, marks a false alarm, which stays
   expect(issues.filter(({ severity }) => severity === "error")).toMatchObject([
     { path: "spec.config.exporters.debug.c_token" },
   ]);
+});
+
+test("a secret that is commented out fails validate, and is not shown", async () => {
+  const own = await createGitRepository();
+  onTestFinished(() => own.remove());
+  const lines = [
+    "headers:",
+    "  # authorization: Bearer q8Zr2LmX0vTb7NcK4wYh9PdE",
+    "  # authorization: Bearer ${env:T}",
+  ];
+  const spec = `\n  config:\n    exporters:\n      otlp_http:${lines.map((it) => `\n        ${it}`).join("")}`;
+  await own.write({ "web.yaml": object("Blueprint", "web", spec) });
+  const { issues } = JSON.parse((await run("validate --format json", own)).out) as { issues: Issue[] };
+  expect(issues.filter(({ code }) => code === "plaintext_secret")).toMatchObject([{ severity: "error", path: "" }]);
+  const { code, out } = await run("validate", own);
+  expect([code, out.includes("authorization"), out.includes("q8Zr")]).toEqual([1, true, false]);
 });
 
 test.each(["text", "json", "sarif", "gitlab", "github", "junit"])("a %s report has no secret", async (format) => {

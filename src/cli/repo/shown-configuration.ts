@@ -1,6 +1,7 @@
 /** Decides whether `myrctl render` masks a configuration, prints it exactly, or refuses. */
-import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { knownSecrets } from "../../domain/gitops/known-secrets.ts";
+import { isSecretIssue } from "../../domain/gitops/tolerated-secrets.ts";
+import type { Verdict } from "../../domain/gitops/validate.ts";
 import { certainSecretsOf } from "../../domain/secrets/detect.ts";
 import { maskYaml, valuesInYaml } from "../../domain/secrets/yaml.ts";
 import type { Context } from "../command.ts";
@@ -14,7 +15,7 @@ export type MaskOption = { mask?: boolean };
  */
 export function shownConfigurations<T extends { text: string }>(
   configurations: readonly T[],
-  objects: readonly GitObject[],
+  { objects, issues }: Pick<Verdict, "objects" | "issues">,
   { mask }: MaskOption,
   { io }: Context,
 ): readonly T[] | undefined {
@@ -26,6 +27,8 @@ export function shownConfigurations<T extends { text: string }>(
       io.err("note: secrets and header values are masked. Pass --no-mask for the exact configuration.");
     return masked;
   }
+  // Whatever else looks like a secret was marked as a false alarm.
+  if (!issues.some(isSecretIssue)) return configurations;
   const places = configurations
     .flatMap(({ text }) => valuesInYaml(text, known))
     .filter((value) => certainSecretsOf(value).length > 0 || (known.find?.(value.text).length ?? 0) > 0)

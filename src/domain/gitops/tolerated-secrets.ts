@@ -11,6 +11,9 @@ import type { Verdict } from "./validate.ts";
 
 export const isSecretIssue = ({ code }: Issue): boolean => code === "plaintext_secret";
 
+/** The server stores no comment, so it cannot tell whether such a secret is new, and no host gets it. */
+export const isInComment = ({ path }: Issue): boolean => path === "";
+
 /** A secret keeps its key when it moves within its object. A key contains the secret, so store only its digest. */
 const keyOf = ({ kind, name }: GitObject, secret: string): string => `${kind}/${name} ${secret}`;
 

@@ -114,7 +114,7 @@ export function evaluateReadings(
     ...readings.flatMap((reading) => reading.issues),
     ...findDuplicates(sources),
     ...checkTogether(revision, samples, options),
-    ...checkSecrets(revision, bytesOf),
+    ...checkSecrets(revision, tasks),
   ];
   return {
     issues: maskIssues(found.map(withLiteralBraces), tasks).toSorted(byPlace),
