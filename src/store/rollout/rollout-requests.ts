@@ -61,8 +61,8 @@ export async function writeRequest(db: Db, call: ControlCall, now: Date): Promis
   const { fleet, n, control, principal, key, wave, reason, signIn } = call;
   const id = requestIdOf(call);
   const { rows } = await db.query<{ at: Date }>(
-    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in, token, accept_loss)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in, token, accept_loss, reapply)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
      on conflict (id) do update set at = control_requests.at returning at`,
     [
       id,
@@ -77,6 +77,7 @@ export async function writeRequest(db: Db, call: ControlCall, now: Date): Promis
       signIn ?? null,
       actingToken(principal) ?? null,
       call.acceptLoss ?? null,
+      call.reapply === true,
     ],
   );
   await db.query("delete from control_requests where at < $1", [new Date(now.getTime() - KEPT_DAYS * 86_400_000)]);
@@ -104,7 +105,7 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
   return { ...sent, via, claimed, principal: NOBODY[via], token: undefined };
 }
 
-type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal" | "sentMs"> & {
+type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal" | "sentMs" | "reapply"> & {
   wave: string | null;
   reason: string | null;
   signIn: SignIn | null;
@@ -114,7 +115,7 @@ type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal" |
 
 async function readRequest(db: Db, id: string): Promise<Asked | undefined> {
   const { rows } = await db.query<Asked>(
-    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn", token, accept_loss as "acceptLoss",
+    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn", token, accept_loss as "acceptLoss", reapply,
         (extract(epoch from at) * 1000)::float8 as "sentMs"
        from control_requests where id = $1`,
     [id],

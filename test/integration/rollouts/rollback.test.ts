@@ -34,40 +34,45 @@ const rollBack = (body: object = {}, headers: object = {}) =>
     payload: { reason: "drops spans", ...body },
   });
 
-test("a fleet rollback aborts the newer rollout and its workflow, and repeating it goes no further back", async () => {
-  const { fleet } = world;
-  await world.commit("0.161.0");
-  await world.state(1, "succeeded");
-  await world.commit("0.162.0", { waves: [{ name: "all", upTo: "100%", approval: "required" }] });
-  await world.state(2, "waiting_approval");
-  expect(await preview()).toMatchObject({
-    rollout: `${fleet}/1`,
-    allowed: true,
-    undoes: [`${fleet}/2`],
-    returning: 2,
-    groups: [{ hostNames: ["h0", "h1"], fromVersion: "0.161.0", toVersion: "0.160.0", obstacle: null }],
-  });
-  for (const to of [1, 2, 9]) expect(await preview(`?to=${to}`)).toMatchObject({ allowed: false, rollout: null });
-  expect((await rollBack({ rollout: `${fleet}/2` })).statusCode).toBe(409);
-  expect((await rollBack({ reason: undefined })).json()).toMatchObject({ code: "reason_required" });
+test.each(["control", "signal"] as const)(
+  "a fleet rollback aborts the newer rollout and its workflow, goes no further back, and is undone by a %s",
+  async (send) => {
+    const { fleet } = world;
+    await world.commit("0.161.0");
+    await world.state(1, "succeeded");
+    await world.commit("0.162.0", { waves: [{ name: "all", upTo: "100%", approval: "required" }] });
+    await world.state(2, "waiting_approval");
+    expect(await preview()).toMatchObject({
+      rollout: `${fleet}/1`,
+      allowed: true,
+      undoes: [`${fleet}/2`],
+      returning: 2,
+      groups: [{ hostNames: ["h0", "h1"], fromVersion: "0.161.0", toVersion: "0.160.0", obstacle: null }],
+    });
+    for (const to of [1, 2, 9]) expect(await preview(`?to=${to}`)).toMatchObject({ allowed: false, rollout: null });
+    expect((await rollBack({ rollout: `${fleet}/2` })).statusCode).toBe(409);
+    expect((await rollBack({ reason: undefined })).json()).toMatchObject({ code: "reason_required" });
 
-  const key = { "idempotency-key": "once" };
-  expect((await rollBack({}, key)).json()).toMatchObject({ rollout: `${fleet}/1`, changed: true });
-  expect((await world.rollout(2)).state).toBe("aborted");
-  expect(await world.state(1, "rolled_back")).toMatchObject({ back: 2, notRolledBack: 0 });
-  expect(await world.client.workflow.getHandle(WORKFLOW_IDS.rollout(fleet, 2)).result()).toEqual({ state: "aborted" });
-  expect((await world.state(3, "paused")).holds).toHaveProperty("earlier_stop");
-  expect((await rollBack()).statusCode).toBe(409);
-  expect(await world.hosts.versions()).toEqual({ "0.160.0": 2 });
+    const key = { "idempotency-key": "once" };
+    expect((await rollBack({}, key)).json()).toMatchObject({ rollout: `${fleet}/1`, changed: true });
+    expect((await world.rollout(2)).state).toBe("aborted");
+    expect(await world.state(1, "rolled_back")).toMatchObject({ back: 2, notRolledBack: 0 });
+    expect(await world.client.workflow.getHandle(WORKFLOW_IDS.rollout(fleet, 2)).result()).toEqual({
+      state: "aborted",
+    });
+    expect((await world.state(3, "paused")).holds).toHaveProperty("earlier_stop");
+    expect((await rollBack()).statusCode).toBe(409);
+    expect(await world.hosts.versions()).toEqual({ "0.160.0": 2 });
 
-  await expect(world.control("resume", { reason: "a false alarm" }, 3)).rejects.toThrow("--reapply");
-  await world.signal("resume", { reapply: true, reason: "a false alarm" }, 3);
-  await world.state(3, "waiting_approval");
-  await world.control("approve", {}, 3);
-  await world.state(3, "succeeded");
-  expect((await rollBack({}, key)).json()).toMatchObject({ rollout: `${fleet}/1` });
-  expect((await world.rollout(3)).state).toBe("succeeded");
-});
+    await expect(world.control("resume", { reason: "a false alarm" }, 3)).rejects.toThrow("--reapply");
+    await world[send]("resume", { reapply: true, reason: "a false alarm" }, 3);
+    await world.state(3, "waiting_approval");
+    await world.control("approve", {}, 3);
+    await world.state(3, "succeeded");
+    expect((await rollBack({}, key)).json()).toMatchObject({ rollout: `${fleet}/1` });
+    expect((await world.rollout(3)).state).toBe("succeeded");
+  },
+);
 
 test.each(["rollback", "revert"])("a %s does not wait for hosts in their health wait", async (how) => {
   await world.commit("0.161.0", { healthWait: "1h", targetTimeout: "2h" });

@@ -41,6 +41,7 @@ const A = { kind: "Fleet", name: "a" };
 const ISSUES = [
   issue("too_many_files", "", [1, 1], { file: "" }),
   issue("plaintext_secret", "blueprints/base.yaml", [4, 21], {
+    severity: "warning",
     kind: "Blueprint",
     name: "base",
     path: "spec.config.a",
