@@ -69,6 +69,7 @@ test("a secret that is commented out fails validate, and is not shown", async ()
     "headers:",
     "  # authorization: Bearer q8Zr2LmX0vTb7NcK4wYh9PdE",
     "  # authorization: Bearer ${env:T}",
+    "  # authorization: Bearer REMOVED",
   ];
   const spec = `\n  config:\n    exporters:\n      otlp_http:${lines.map((it) => `\n        ${it}`).join("")}`;
   await own.write({ "web.yaml": object("Blueprint", "web", spec) });

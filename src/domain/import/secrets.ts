@@ -6,6 +6,7 @@ import { rootPlace } from "../secrets/place.ts";
 import {
   isCertain,
   MASK,
+  REMOVED,
   replaceRanges,
   shifted,
   spansOf,
@@ -161,6 +162,6 @@ export function commentScrubber(yaml: string, secrets: readonly Secret[]): (comm
       .concat(findPrivateKeys(marked))
       .flatMap((span) => (isCertain(span) ? span : generatedWordsIn(marked, span)));
     const ranges = [...found, ...findKnown(marked), ...likelySecretsIn(marked)];
-    return replaceRanges(marked, ranges, () => "REMOVED").replaceAll(/(?<=^|\n)#/g, "");
+    return replaceRanges(marked, ranges, () => REMOVED).replaceAll(/(?<=^|\n)#/g, "");
   };
 }

@@ -2,6 +2,8 @@
 import type { Certainty } from "./names.ts";
 
 export const MASK = "[masked]";
+/** What `import` writes in place of a secret in a comment. */
+export const REMOVED = "REMOVED";
 
 export type Range = { start: number; end: number };
 /** `defaultOf` is set for a secret in the default of `${env:NAME:-default}`. It is the range of that reference. */

@@ -1,5 +1,5 @@
 /** Reports plain-text secrets in Git, unless a comment marks one as a false alarm. */
-import { isCertain } from "../../secrets/spans.ts";
+import { isCertain, REMOVED } from "../../secrets/spans.ts";
 import { findInComments } from "../../secrets/yaml.ts";
 import type { Flows } from "../../secrets/place.ts";
 import { decodeText } from "../../text/decode.ts";
@@ -30,7 +30,9 @@ export function checkSecrets(revision: Revision, files: readonly { file: string;
 
 /** Commenting a line out leaves its secret in Git. */
 function issuesInComments(file: string, text: string, flows: Flows): Issue[] {
-  const starts = findInComments(text, flows).flatMap((it) => (isCertain(it) ? it.start : []));
+  const starts = findInComments(text, flows).flatMap((it) =>
+    isCertain(it) && !text.slice(it.start, it.end).includes(REMOVED) ? it.start : [],
+  );
   const byLine = new Map(starts.map((start) => [text.slice(0, start).split("\n").length, start]));
   return Array.from(byLine, ([line, start]) => ({
     code: "plaintext_secret",
