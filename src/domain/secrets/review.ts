@@ -20,16 +20,17 @@ export function findLikelySecrets(value: Value): Span[] {
   const { text, place } = value;
   const spans = findInValue(text, place);
   const assignments = findInAssignments(text);
+  const certain = spans.filter(isCertain);
+  // A certain secret explains the setting's name, so the text around it needs evidence of its own.
+  const isSuspect = isNamedSecret(value) && certain.length === 0 ? mayBePassword : mayBeToken;
   const named = spans.flatMap((span): Span[] => {
     const start = span.start + (SCHEME.exec(text.slice(span.start, span.end))?.[0].length ?? 0);
     const part = text.slice(start, span.end).trim();
     if (isCertain(span) || isPlaceholder(part) || IS_COMPUTED.test(part) || part.startsWith("-----")) return [];
     const isAssigned = assignments.some((it) => it.start === span.start && it.end === span.end);
-    const isLikely = isAssigned || (isNamedSecret(value) ? mayBePassword(part, value) : mayBeToken(part, value));
-    return isLikely ? [{ ...span, start }] : [];
+    return isAssigned || isSuspect(part, value) ? [{ ...span, start }] : [];
   });
   const words = findGeneratedWords(value).map((word): Span => ({ ...word, certainty: "possible" }));
-  const certain = spans.filter(isCertain);
   return [...outside(named, certain), ...outside(words, [...certain, ...named])];
 }
 

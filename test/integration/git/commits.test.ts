@@ -106,7 +106,7 @@ describe("controls by commit", { timeout: 300_000 }, () => {
 
     // a/3 was planned at the head, which changes only b.
     expect(await stop("abort", other)).toEqual([0, "none"]);
-    await run("resume", w.fleet("a/3"));
+    await run("resume", w.fleet("a/3"), "--reapply", ...REASON);
     await w.reaches("a/3", "succeeded");
     expect(await stop("rollback", other)).toEqual([0, "rollback"]);
     await w.reaches("b/1", "rolled_back");
