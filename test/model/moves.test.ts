@@ -77,7 +77,7 @@ describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
       await move(how);
       await world.wait(DAY);
       expect([inLab().on.state, count(good)]).toEqual(["paused", 3]);
-      await accept("resume", inLab());
+      await accept("resume", { ...inLab(), reapply: true });
       expect(count(good)).toBe(3);
       await world.unfreeze(how === "merge" ? "lab" : "edge");
       await world.wait(1);
@@ -393,7 +393,7 @@ test.each(CHANGES)(
     await world.join({ site: "b" });
     await world.wait(DAY);
     expect([count(good), world.newestOf("half")?.state]).toEqual([3, "paused"]);
-    await accept("resume", { on: world.newestOf("half") });
+    await accept("resume", { on: world.newestOf("half"), reapply: true });
     expect(count(bad)).toBe(2);
   },
 );

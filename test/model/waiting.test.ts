@@ -74,7 +74,7 @@ test.each([{}, { version: "0.161.0" }])(
     await world.commit(later);
     for (let i = 0; i < 3; i += 1) await world.join();
     expect([world.newest?.n, world.newest?.state, count({ batch: 100 })]).toEqual([2, "paused", 3]);
-    await accept("resume");
+    await accept("resume", { reapply: true });
     expect([world.newest?.state, count({ batch: 102, ...later })]).toEqual(["waiting_approval", 1]);
   },
 );

@@ -53,7 +53,7 @@ test.each(["control", "signal"] as const)(
     expect((await rollBack({ rollout: `${fleet}/2` })).statusCode).toBe(409);
     expect((await rollBack({ reason: undefined })).json()).toMatchObject({ code: "reason_required" });
 
-    const key = { "idempotency-key": "once" };
+    const key = { "idempotency-key": `once-${send}` };
     expect((await rollBack({}, key)).json()).toMatchObject({ rollout: `${fleet}/1`, changed: true });
     expect((await world.rollout(2)).state).toBe("aborted");
     expect(await world.state(1, "rolled_back")).toMatchObject({ back: 2, notRolledBack: 0 });
