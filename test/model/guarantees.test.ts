@@ -115,7 +115,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       await world.wait(DAY);
       expect([state(), count(bad), count(UNRELATED)]).toEqual(["paused", updated, 0]);
       expect(world.newest?.reason).toMatch(stop === "threshold" ? /threshold/ : /ada.*drops spans/);
-      await accept("resume");
+      await accept("resume", stop === "rollback" ? { reapply: true } : {});
       expect([state(), count({ ...bad, ...UNRELATED })]).toEqual(["succeeded", 5]);
     });
 

@@ -65,6 +65,9 @@ test.each(["control", "signal"] as const)(
     expect(await world.hosts.versions()).toEqual({ "0.160.0": 2 });
 
     await expect(world.control("resume", { reason: "a false alarm" }, 3)).rejects.toThrow("--reapply");
+    // A rollout's row exists a moment before its workflow.
+    const successor = world.client.workflow.getHandle(WORKFLOW_IDS.rollout(fleet, 3));
+    await world.until("it has a workflow", () => successor.describe().then(Boolean, () => false));
     await world[send]("resume", { reapply: true, reason: "a false alarm" }, 3);
     await world.state(3, "waiting_approval");
     await world.control("approve", {}, 3);
